@@ -37,10 +37,13 @@ const (
 	Accounts Level = 11
 	// Events: whoever waits for changes of objects is left notes of them.
 	Events Level = 12
+	// Replicas: versions may be replicas of versions in other stores, and buckets may be
+	// replicated.
+	Replicas Level = 13
 
 	// Newest is the highest that this version knows. What needs a higher one is not
 	// built yet.
-	Newest = Events
+	Newest = Replicas
 )
 
 // Outgrown is why a process of this version cannot work in a cluster of level l, nil
