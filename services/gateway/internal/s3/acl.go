@@ -152,13 +152,13 @@ func (l acl) admits(b *control.Bucket) error {
 	return nil
 }
 
-// judging is the bucket by whose ownership access control lists in headers are judged: a new
-// one has that which it is made with.
-func (a *API) judging(c *call) *control.Bucket {
-	if c.route.op != "CreateBucket" {
-		return c.bucket
+// judging is the bucket by whose ownership the access control list of a new bucket is judged;
+// nil for other operations without a bucket.
+func (a *API) judging(r *request) *control.Bucket {
+	if r.route.op != "CreateBucket" {
+		return nil
 	}
-	owned, err := a.ownership(c)
+	owned, err := a.ownership(r)
 	if err != nil { // which the operation reports
 		return nil
 	}
@@ -215,7 +215,7 @@ type aclGrant struct {
 }
 
 // aclBody reads an access control list in the body.
-func (a *API) aclBody(c *call) (list acl, _ error) {
+func (a *API) aclBody(c *caller) (list acl, _ error) {
 	var doc aclDocument
 	err := c.document(&doc)
 	if e, ok := errors.AsType[*webapi.Error](err); ok && e.Name == malformedXML.Name {
@@ -259,7 +259,7 @@ func (a *API) aclBody(c *call) (list acl, _ error) {
 
 // askedACL is the list that a request is to set, if its bucket can have it.
 func (a *API) askedACL(c *call) (acl, error) {
-	list, err := a.wholeACL(c)
+	list, err := a.wholeACL(c.caller)
 	if err == nil {
 		err = list.admits(c.bucket)
 	}
@@ -267,7 +267,7 @@ func (a *API) askedACL(c *call) (acl, error) {
 }
 
 // wholeACL reads the list that is all that a request is about.
-func (a *API) wholeACL(c *call) (acl, error) {
+func (a *API) wholeACL(c *caller) (acl, error) {
 	list, given, err := a.aclHeaders(c.headers)
 	if err != nil {
 		return list, err
@@ -288,7 +288,7 @@ var listNames = map[objects.Readers]string{objects.KeyHolders: "authenticated-re
 
 // aclFact names the list that the request sets. One that is written out counts as the
 // one with a name that says the same: to forbid that is to forbid what it does.
-func (c *call) aclFact() []string {
+func (c *caller) aclFact() []string {
 	if named := c.headerFact(hdrACL); named != nil {
 		return named
 	}
@@ -359,7 +359,7 @@ func (a *API) controls(c *call, grants setting.ACL) *httpd.Response {
 	}
 	x.close("AccessControlList")
 	x.close("AccessControlPolicy")
-	return x.respond(c)
+	return x.respond(c.request)
 }
 
 func (a *API) getObjectACL(c *call) (*httpd.Response, error) {
@@ -371,15 +371,6 @@ func (a *API) getObjectACL(c *call) (*httpd.Response, error) {
 }
 
 // reads reports whether somebody who has no right to may read an object by its list.
-func (c *call) reads(info *objects.Info) bool {
+func (c *caller) reads(info *objects.Info) bool {
 	return info.Readers == objects.Everybody || info.Readers == objects.KeyHolders && c.key != nil
-}
-
-// byList lets a request in that only the object's own list can allow. Whether it does is
-// known when the object was looked at.
-func (a *API) byList(c *call) (err error) {
-	ask := c.ask()
-	ask.Listed, c.listed = true, true
-	c.bucket, err = c.admission.Bucket(c.ctx, ask)
-	return err
 }

@@ -59,11 +59,11 @@ func actionOf(op string, version bool) string {
 type addition struct {
 	// with says in the manual what adds the act.
 	with, op string
-	asked    func(c *call) bool
+	asked    func(c *caller) bool
 }
 
-func told(header, nothing string) func(c *call) bool {
-	return func(c *call) bool {
+func told(header, nothing string) func(c *caller) bool {
+	return func(c *caller) bool {
 		value := c.header(header)
 		return value != "" && !strings.EqualFold(value, nothing)
 	}
@@ -71,7 +71,7 @@ func told(header, nothing string) func(c *call) bool {
 
 // lists reports whether the headers give an access control list that says more than what
 // is so without one.
-func lists(c *call) bool {
+func lists(c *caller) bool {
 	list, _, err := c.api.aclHeaders(c.headers)
 	return err != nil || !list.plain()
 }
@@ -80,19 +80,19 @@ func lists(c *call) bool {
 // that begins an object.
 var additions = map[string][]addition{
 	putAction: {
-		{"`x-amz-tagging`, or tags that a copy takes along", putTagging, func(c *call) bool { return c.header(hdrTagging) != "" && !c.takesTags() }},
+		{"`x-amz-tagging`, or tags that a copy takes along", putTagging, func(c *caller) bool { return c.header(hdrTagging) != "" && !c.takesTags() }},
 		{"`x-amz-acl` or `x-amz-grant-…`, unless nobody else is let in", "PutObjectAcl", lists},
 		{"`x-amz-object-lock-mode`", putRetention, told(hdrLockMode, "")},
 		{"`x-amz-object-lock-legal-hold: ON`", putHold, told(hdrLegalHold, "OFF")},
 	},
-	"GetObjectAttributes": {{"always", "GetObject", func(*call) bool { return true }}},
+	"GetObjectAttributes": {{"always", "GetObject", func(*caller) bool { return true }}},
 	"DeleteObject":        {{"`If-Match` with an ETag", "GetObject", told("If-Match", "*")}},
 	"CreateBucket": {
 		{"`x-amz-acl` or `x-amz-grant-…`, unless nobody else is let in", "PutBucketAcl", lists},
 		{"`x-amz-bucket-object-lock-enabled: true`", "PutObjectLockConfiguration", told(hdrLockBucket, "false")},
 		{"`x-amz-bucket-object-lock-enabled: true`", "PutBucketVersioning", told(hdrLockBucket, "false")},
 		{"`x-amz-object-ownership`", "PutBucketOwnershipControls", told(hdrOwnership, "")},
-		{"tags in the body", "PutBucketTagging", func(c *call) bool { return len(c.newBucket().Tags.Tags) > 0 }},
+		{"tags in the body", "PutBucketTagging", func(c *caller) bool { return len(c.newBucket().Tags.Tags) > 0 }},
 	},
 }
 
@@ -103,7 +103,7 @@ func begins(op string) bool {
 }
 
 // newBucket is the body of CreateBucket, which a policy may ask for.
-func (c *call) newBucket() (conf createConfiguration) {
+func (c *caller) newBucket() (conf createConfiguration) {
 	if c.route.op == "CreateBucket" && c.req.ContentLength != 0 {
 		_ = c.document(&conf) // the operation tells what is wrong with it
 	}
@@ -111,7 +111,7 @@ func (c *call) newBucket() (conf createConfiguration) {
 }
 
 // also are the acts that come with that of the operation.
-func (c *call) also() (more []access.Act) {
+func (c *caller) also() (more []access.Act) {
 	of := c.route.op
 	if begins(of) {
 		of = putAction
@@ -126,7 +126,7 @@ func (c *call) also() (more []access.Act) {
 
 // subject is an object that an act is about, or a version of it.
 type subject struct {
-	c  *call
+	c  *caller
 	at target
 	// version is the one that is named, if one is.
 	version string

@@ -10,19 +10,13 @@ import (
 )
 
 // ask is what the request wants of its bucket, as policies judge it: see additions.
-func (c *call) ask() access.Ask {
+func (c *caller) ask() access.Ask {
 	c.own = &subject{c: c, at: c.at, etag: c.headerFact("if-match")}
 	c.own.version, c.own.named = c.query.lookup("versionId")
 	act := c.own.act(c.route.op, c.route.need)
 	return access.Ask{
 		Bucket: c.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts, Each: c.route.each, Also: c.also(),
 	}
-}
-
-// askService asks for the right to list buckets, or to make one.
-func (c *call) askService() error {
-	ask := c.ask()
-	return c.admission.Service(c.ctx, ask)
 }
 
 // existingTag begins the condition keys for tags that an object has, requestTag those for
@@ -50,7 +44,7 @@ func namesOf(tags []objects.Tag) []string {
 }
 
 // fact returns the values of a condition key that are the same for all acts of the request.
-func (c *call) fact(key string) []string {
+func (c *caller) fact(key string) []string {
 	if c.continues() {
 		if values, known := c.startFact(key); known {
 			return values
@@ -94,17 +88,17 @@ func (c *call) fact(key string) []string {
 }
 
 // headerFact returns the values of a header, which may stand in a link or in a form.
-func (c *call) headerFact(name string) (values []string) {
-	for i := range c.headers {
-		if strings.EqualFold(c.headers[i].Name, name) {
-			values = append(values, c.headers[i].Value)
+func (r *request) headerFact(name string) (values []string) {
+	for i := range r.headers {
+		if strings.EqualFold(r.headers[i].Name, name) {
+			values = append(values, r.headers[i].Value)
 		}
 	}
 	return values
 }
 
-func (c *call) parameter(name string) []string {
-	if value, there := c.query.lookup(name); there {
+func (r *request) parameter(name string) []string {
+	if value, there := r.query.lookup(name); there {
 		return []string{value}
 	}
 	return nil
@@ -112,8 +106,8 @@ func (c *call) parameter(name string) []string {
 
 // creation says of what may make an object whether it does, or only sends something for
 // one.
-func (c *call) creation() []string {
-	switch op := c.route.op; {
+func (r *request) creation() []string {
+	switch op := r.route.op; {
 	case actionOf(op, false) != "s3:"+putAction:
 		return nil
 	case op == "CreateMultipartUpload" || op == "UploadPart" || op == "UploadPartCopy":
@@ -124,7 +118,7 @@ func (c *call) creation() []string {
 
 // sourceFact names what is copied by all names of its bucket, with and without the version:
 // however a client writes it, a policy that has one of them means it.
-func (c *call) sourceFact() []string {
+func (c *caller) sourceFact() []string {
 	header := c.header(hdrCopySource)
 	if header == "" {
 		return nil
@@ -165,6 +159,6 @@ func nobody(headers sigv4.Headers) (*sigv4.Identity, error) {
 
 // hides reports whether an error tells somebody that an object is not there who may not
 // know which there are. S3 says no more than to any other who may not.
-func (c *call) hides(e *webapi.Error) bool {
-	return e.Name == noSuchKey.Name && c.bucket != nil && c.route.need == access.Read && !c.mayMiss(c.at)
+func (c *caller) hides(e *webapi.Error) bool {
+	return e.Name == noSuchKey.Name && c.route.need == access.Read && !c.mayMiss(c.at)
 }

@@ -33,7 +33,7 @@ var ofAWS = regexp.MustCompile(`^([a-z]{2,4}(-[a-z]+)+-[0-9]{1,2}|EU)$`)
 // checkLocation refuses a location that is no region. There is one place, and clients
 // name what they were told: the region of the cluster, the one that they sign for, or
 // any of AWS's.
-func (a *API) checkLocation(c *call, location string) error {
+func (a *API) checkLocation(c *caller, location string) error {
 	const global = "aws-global" // what SDKs call AWS without a region
 	signed := c.identity.Region
 	switch {
@@ -62,8 +62,8 @@ const hdrOwnership = "x-amz-object-ownership"
 
 // ownership is that which a new bucket is to have; empty if neither the request nor the
 // operator says.
-func (a *API) ownership(c *call) (setting.Ownership, error) {
-	value, given := c.headers.Get(hdrOwnership)
+func (a *API) ownership(r *request) (setting.Ownership, error) {
+	value, given := r.headers.Get(hdrOwnership)
 	o := setting.Ownership(value)
 	if given == 0 && a.ACLs {
 		return setting.ObjectWriter, nil
@@ -107,7 +107,7 @@ func (conf *createConfiguration) settings(lock string, owned setting.Ownership) 
 	return changes, err
 }
 
-func (a *API) createBucket(c *call) (*httpd.Response, error) {
+func (a *API) createBucket(c *caller) (*httpd.Response, error) {
 	region := c.identity.Region // where the bucket is in the eyes of the client
 	if region == "" {
 		region = a.Region
@@ -130,7 +130,7 @@ func (a *API) createBucket(c *call) (*httpd.Response, error) {
 	if control.ValidBucketName(c.at.bucket) != nil {
 		return nil, fail(invalidBucketName, "")
 	}
-	owned, err := a.ownership(c)
+	owned, err := a.ownership(c.request)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (a *API) createBucket(c *call) (*httpd.Response, error) {
 // what S3 has to say, or why they may not make one. Programs such as rclone ask for the
 // bucket before they write to it, with keys that may make none. It may have been made a
 // moment ago, by the same client in another request.
-func (a *API) thereAlready(c *call, region string, refusal error) error {
+func (a *API) thereAlready(c *caller, region string, refusal error) error {
 	newer, err := a.Source().Newer(c.ctx, c.view)
 	if err != nil {
 		return err
@@ -215,9 +215,9 @@ func (a *API) deleteBucket(c *call) (*httpd.Response, error) {
 }
 
 // bucketGone words the admin service's NotFound.
-func (c *call) bucketGone(err error) error {
+func (r *request) bucketGone(err error) error {
 	if fault.Is(err, fault.NotFound) && !errors.Is(err, access.ErrNoSuchBucket) {
-		return fault.Wrap(fault.NotFound, access.ErrNoSuchBucket, "bucket %q", c.at.bucket)
+		return fault.Wrap(fault.NotFound, access.ErrNoSuchBucket, "bucket %q", r.at.bucket)
 	}
 	return err
 }

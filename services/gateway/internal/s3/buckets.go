@@ -22,31 +22,31 @@ type bucketPage struct {
 	located bool
 }
 
-func (a *API) bucketPage(c *call) (p bucketPage, err error) {
-	p = bucketPage{prefix: c.query.get("prefix")}
-	for _, name := range c.route.params {
-		p.located = p.located || c.query.has(name)
+func (a *API) bucketPage(r *request) (p bucketPage, err error) {
+	p = bucketPage{prefix: r.query.get("prefix")}
+	for _, name := range r.route.params {
+		p.located = p.located || r.query.has(name)
 	}
-	if p.limit, err = c.number("max-buckets", maxBuckets, math.MaxInt32); err != nil {
+	if p.limit, err = r.number("max-buckets", maxBuckets, math.MaxInt32); err != nil {
 		return p, err
 	}
 	if p.limit < 1 || p.limit > maxBuckets {
-		return p, badArgument("max-buckets", c.query.get("max-buckets"), "Argument max-buckets must be an integer between 1 and 10000")
+		return p, badArgument("max-buckets", r.query.get("max-buckets"), "Argument max-buckets must be an integer between 1 and 10000")
 	}
-	if token := c.query.get("continuation-token"); token != "" {
+	if token := r.query.get("continuation-token"); token != "" {
 		if p.after, err = readToken(token); err != nil {
 			return p, err
 		}
 	}
-	region, ok := c.query.lookup("bucket-region")
+	region, ok := r.query.lookup("bucket-region")
 	if p.region = region; ok && !a.isRegion(region) {
 		return p, failWith(invalidArgument, "Argument value "+region+" is not a valid AWS Region", "ArgumentName", "bucket-region")
 	}
 	return p, nil
 }
 
-func (a *API) listBuckets(c *call) (*httpd.Response, error) {
-	p, err := a.bucketPage(c)
+func (a *API) listBuckets(c *caller) (*httpd.Response, error) {
+	p, err := a.bucketPage(c.request)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (a *API) listBuckets(c *call) (*httpd.Response, error) {
 	}
 	x.opt("Prefix", p.prefix)
 	x.close("ListAllMyBucketsResult")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }
 
 func (a *API) bucketEntry(x *document, b control.Named, located bool) {

@@ -74,12 +74,12 @@ func algorithm(name string) (objects.ChecksumAlgorithm, error) {
 }
 
 // uploadChecksum reads which checksum an upload in parts shall have.
-func (c *call) uploadChecksum() (a objects.ChecksumAlgorithm, full bool, err error) {
-	if a, err = algorithm(c.header(hdrAlgorithm)); err != nil {
+func (r *request) uploadChecksum() (a objects.ChecksumAlgorithm, full bool, err error) {
+	if a, err = algorithm(r.header(hdrAlgorithm)); err != nil {
 		return "", false, err
 	}
 	sums := checksum.Algorithm(a)
-	switch kind := c.header(hdrSumType); {
+	switch kind := r.header(hdrSumType); {
 	case a == "" && kind != "":
 		return "", false, fail(invalidRequest, "The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.")
 	case kind == "":
@@ -100,16 +100,16 @@ func (c *call) uploadChecksum() (a objects.ChecksumAlgorithm, full bool, err err
 
 // statedSum reads what a CompleteMultipartUpload states in its headers about the
 // checksum of the whole. Its body is not what they are about.
-func (c *call) statedSum(in *objects.CompleteInput) error {
+func (r *request) statedSum(in *objects.CompleteInput) error {
 	sum := &in.Checksum
-	kind := strings.ToUpper(c.header(hdrSumType))
+	kind := strings.ToUpper(r.header(hdrSumType))
 	if full := kind == fullObject; full || kind == composite {
 		in.FullObject = &full
 	} else if kind != "" {
 		return fail(invalidRequest, "Value for x-amz-checksum-type header is invalid.")
 	}
 	for _, a := range checksum.Algorithms {
-		text := c.header(a.Header())
+		text := r.header(a.Header())
 		if text == "" {
 			continue
 		}

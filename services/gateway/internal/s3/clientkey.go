@@ -33,7 +33,7 @@ func (c *call) clientKeys() (err error) {
 }
 
 // clientKey reads the key whose headers begin so; nil if there are none.
-func (c *call) clientKey(prefix string) (*clientkey.Key, error) {
+func (c *caller) clientKey(prefix string) (*clientkey.Key, error) {
 	algorithm, a := c.headers.Get(prefix + "algorithm")
 	encoded, k := c.headers.Get(prefix + "key")
 	sum, s := c.headers.Get(prefix + "key-MD5")

@@ -9,36 +9,36 @@ import (
 )
 
 // readConditions are those of a GET or HEAD.
-func (c *call) readConditions() objects.ReadConditions {
+func (r *request) readConditions() objects.ReadConditions {
 	return objects.ReadConditions{
-		IfMatch:           c.header("If-Match"),
-		IfNoneMatch:       c.header("If-None-Match"),
-		IfModifiedSince:   httpTime(c.header("If-Modified-Since")),
-		IfUnmodifiedSince: httpTime(c.header("If-Unmodified-Since")),
+		IfMatch:           r.header("If-Match"),
+		IfNoneMatch:       r.header("If-None-Match"),
+		IfModifiedSince:   httpTime(r.header("If-Modified-Since")),
+		IfUnmodifiedSince: httpTime(r.header("If-Unmodified-Since")),
 	}
 }
 
 // sourceConditions are those on the source of a copy.
-func (c *call) sourceConditions() objects.ReadConditions {
+func (r *request) sourceConditions() objects.ReadConditions {
 	return objects.ReadConditions{
-		IfMatch:           c.header("x-amz-copy-source-if-match"),
-		IfNoneMatch:       c.header("x-amz-copy-source-if-none-match"),
-		IfModifiedSince:   httpTime(c.header("x-amz-copy-source-if-modified-since")),
-		IfUnmodifiedSince: httpTime(c.header("x-amz-copy-source-if-unmodified-since")),
+		IfMatch:           r.header("x-amz-copy-source-if-match"),
+		IfNoneMatch:       r.header("x-amz-copy-source-if-none-match"),
+		IfModifiedSince:   httpTime(r.header("x-amz-copy-source-if-modified-since")),
+		IfUnmodifiedSince: httpTime(r.header("x-amz-copy-source-if-unmodified-since")),
 	}
 }
 
 // writeConditions are those of a write. Conditions that S3 does not know on
 // writes are refused: to ignore one is to overwrite what it protects.
-func (c *call) writeConditions() (w objects.WriteConditions, err error) {
+func (r *request) writeConditions() (w objects.WriteConditions, err error) {
 	for _, name := range []string{"If-Modified-Since", "If-Unmodified-Since"} {
-		if c.header(name) != "" {
+		if r.header(name) != "" {
 			return w, unfitCondition(name)
 		}
 	}
-	match, none := strings.TrimSpace(c.header("If-Match")), strings.TrimSpace(c.header("If-None-Match"))
+	match, none := strings.TrimSpace(r.header("If-Match")), strings.TrimSpace(r.header("If-None-Match"))
 	w.IfMatch, w.IfNoneMatchAny = unquote(match), none == "*"
-	deletes := c.req.Method == http.MethodDelete
+	deletes := r.req.Method == http.MethodDelete
 	switch {
 	case match != "" && none != "":
 		return w, unfit("If-Match,If-None-Match", "Multiple conditional request headers present in the request")
@@ -96,13 +96,13 @@ func offset(s string) (int64, bool) {
 
 // number reads a parameter between 0 and most; absent means otherwise, and
 // more than most means most.
-func (c *call) number(param string, otherwise, most int) (int, error) {
-	return number(param, c.query.get(param), otherwise, most)
+func (r *request) number(param string, otherwise, most int) (int, error) {
+	return number(param, r.query.get(param), otherwise, most)
 }
 
 // numberHeader is number for what stands in a header.
-func (c *call) numberHeader(name string, otherwise, most int) (int, error) {
-	return number(name, c.header(name), otherwise, most)
+func (r *request) numberHeader(name string, otherwise, most int) (int, error) {
+	return number(name, r.header(name), otherwise, most)
 }
 
 func number(name, text string, otherwise, most int) (int, error) {
@@ -123,8 +123,8 @@ func number(name, text string, otherwise, most int) (int, error) {
 const maxParts = 10_000
 
 // partNumber reads the parameter of that name.
-func (c *call) partNumber() (int, error) {
-	text := c.query.get("partNumber")
+func (r *request) partNumber() (int, error) {
+	text := r.query.get("partNumber")
 	n, ok := offset(text)
 	if !ok || n < 1 || n > maxParts {
 		return 0, badArgument("partNumber", text, "Part number must be an integer between 1 and 10000, inclusive")

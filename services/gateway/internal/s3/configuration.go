@@ -69,8 +69,8 @@ var configurations = map[string]configuration{
 }
 
 // configuration is the one that the query names.
-func (c *call) configuration() (name string, conf configuration) {
-	for _, p := range c.query {
+func (r *request) configuration() (name string, conf configuration) {
+	for _, p := range r.query {
 		if conf, ok := configurations[p.name]; ok {
 			return p.name, conf
 		}
@@ -95,7 +95,7 @@ func (a *API) getConfiguration(c *call) (*httpd.Response, error) {
 	x.root(conf.root)
 	x.b = append(x.b, conf.inner...)
 	x.close(conf.root)
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }
 
 // deleteConfiguration deletes what is not there.

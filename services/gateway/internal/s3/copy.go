@@ -49,7 +49,7 @@ func copySource(header string) (t target, version string, err error) {
 }
 
 // original is the object that the request copies.
-func (c *call) original() *subject {
+func (c *caller) original() *subject {
 	c.sourced.Do(func() {
 		t, version, err := copySource(c.header(hdrCopySource))
 		if c.from = (&subject{c: c, at: t, version: version, named: version != "", etag: c.headerFact(hdrCopySource + "-if-match")}); err != nil {
@@ -78,19 +78,19 @@ func (a *API) copied(c *call) (at objects.Location, err error) {
 }
 
 // asking is a question for one act.
-func (c *call) asking(s *subject, op string, need access.Need) access.Ask {
+func (r *request) asking(s *subject, op string, need access.Need) access.Ask {
 	act := s.act(op, need)
 	return access.Ask{Bucket: s.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts}
 }
 
 // takesTags reports whether the request copies the tags of an object with it.
-func (c *call) takesTags() bool {
-	return c.route.op == "CopyObject" && c.header(hdrTagDirective) != "REPLACE"
+func (r *request) takesTags() bool {
+	return r.route.op == "CopyObject" && r.header(hdrTagDirective) != "REPLACE"
 }
 
 // copyTags settles which tags a copy has: the request's, or the source's, which is to read
 // them there and to put them on the copy. Who may not do both copies what has none.
-func (c *call) copyTags(in *objects.CopyInput) error {
+func (c *caller) copyTags(in *objects.CopyInput) error {
 	in.ReplaceTags = !c.takesTags()
 	if in.ReplaceTags {
 		return nil
@@ -116,7 +116,7 @@ func ofMarker(err error) error {
 }
 
 // sourceHidden says no more of an object that is not there than who could list it may know.
-func (c *call) sourceHidden(err error) error {
+func (c *caller) sourceHidden(err error) error {
 	if err != nil && describe(err).Name == noSuchKey.Name && !c.mayMiss(c.original().at) {
 		return fail(accessDenied, "")
 	}
@@ -160,7 +160,7 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 		x.etag(info.ETag)
 		x.elSum(info.Checksum, true)
 		x.close("CopyObjectResult")
-		resp := x.respond(c)
+		resp := x.respond(c.request)
 		resp.Set(hdrVersion, info.VersionID)
 		resp.Set(hdrFromVersion, info.SourceVersionID)
 		c.tellExpiry(resp, &info)

@@ -149,7 +149,7 @@ func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
 		}
 	}
 	x.close("DeleteResult")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }
 
 // distinct leaves out what is asked for again: S3 deletes it once, and says so
@@ -201,7 +201,7 @@ func (a *API) deleteAll(c *call, entries []deleteEntry, bypass bool) []objects.D
 }
 
 // mayDelete asks for the right to delete an entry, as a request for it alone would.
-func (c *call) mayDelete(right *access.Admission, o *deleteEntry, bypass bool) error {
+func (c *caller) mayDelete(right *access.Admission, o *deleteEntry, bypass bool) error {
 	s := &subject{c: c, at: target{c.at.bucket, o.Key}, version: o.VersionID, named: o.VersionID != ""}
 	if o.ETag != "" {
 		s.etag = []string{o.ETag}

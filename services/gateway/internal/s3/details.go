@@ -12,12 +12,12 @@ import (
 
 // detail adds to an error what S3's document says beside the message, and programs
 // read: what it is about, and what a signature should have covered.
-func (c *call) detail(e *webapi.Error, err error) {
-	switch at := c.at; {
+func (r *request) detail(e *webapi.Error, err error) {
+	switch at := r.at; {
 	case e.Name == noSuchUpload.Name:
-		about(e, "UploadId", c.query.get("uploadId"))
+		about(e, "UploadId", r.query.get("uploadId"))
 	case e.Name == methodNotAllowed.Name:
-		about(e, "Method", c.req.Method)
+		about(e, "Method", r.req.Method)
 		about(e, "ResourceType", [...]string{"SERVICE", "BUCKET", "OBJECT"}[at.scope()])
 	// S3 says these of one of several, and of a setting, not of the bucket.
 	case e.Name == noSuchConfiguration.Name, e.Name == bucketState.Name:

@@ -56,7 +56,7 @@ func (a *API) getEncryption(c *call) (*httpd.Response, error) {
 	x.el("BucketKeyEnabled", "false")
 	x.close("Rule")
 	x.close("ServerSideEncryptionConfiguration")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }
 
 // encryptionDocument is the body of PutBucketEncryption.

@@ -85,7 +85,7 @@ func (r *lateReader) Read(p []byte) (int, error) {
 		case out := <-r.done:
 			r.done = nil
 			if out.err != nil {
-				out.resp = r.a.answer(r.c, out.err)
+				out.resp = r.a.answer(&exchange{r.c.request, r.c.caller, r.c}, out.err)
 			}
 			r.rest = bytes.TrimPrefix(out.resp.Body, []byte(xmlHead))
 		case <-timer.C:

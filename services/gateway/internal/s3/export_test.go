@@ -30,7 +30,7 @@ type Operation struct {
 // Operations lists what there is but for what browsers ask unsigned, by name.
 func Operations() (all []Operation) {
 	for s, r := range maps.Collect(merged(routes, settings)) {
-		if r.unsigned {
+		if r.unsigned != nil {
 			continue
 		}
 		o := Operation{Op: r.op, Need: r.need, Method: s.method, Copy: s.copy, Each: r.each, Looks: r.looks}

@@ -18,7 +18,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/postpolicy"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // postForm is the operation of forms.
@@ -26,17 +25,18 @@ const postForm = "PostObject"
 
 // postObject stores the file of an HTML form. The form says who asks: with it comes
 // a policy that the owner of a key signed, for people who have none.
-func (a *API) postObject(c *call) (*httpd.Response, error) {
-	form, err := c.form()
+func (a *API) postObject(x *exchange) (*httpd.Response, error) {
+	form, err := x.form()
 	if err != nil {
 		return nil, err
 	}
 	if form.Fields["key"] == "" {
 		return nil, missingField("key")
 	}
-	if err := a.admitForm(c, form.Fields); err != nil {
+	if err := a.admitForm(x, form.Fields); err != nil {
 		return nil, err
 	}
+	c := x.call
 	size, err := a.permit(c, form.Fields)
 	if err != nil {
 		return nil, err
@@ -80,12 +80,12 @@ func (a *API) postObject(c *call) (*httpd.Response, error) {
 }
 
 // form reads the form as far as its file.
-func (c *call) form() (*htmlform.Form, error) {
+func (r *request) form() (*htmlform.Form, error) {
 	var body io.Reader = http.NoBody
-	if c.req.Body != nil {
-		body = c.req.Body
+	if r.req.Body != nil {
+		body = r.req.Body
 	}
-	form, err := htmlform.Read(c.req.Header("Content-Type"), body)
+	form, err := htmlform.Read(r.req.Header("Content-Type"), body)
 	switch {
 	case errors.Is(err, htmlform.ErrNoForm):
 		return nil, failWith(notAForm, "", "Condition", "Bucket POST must be of the enclosure-type multipart/form-data")
@@ -99,28 +99,22 @@ func (c *call) form() (*htmlform.Form, error) {
 	return form, err
 }
 
-// admitForm is admit for whom the fields name.
-func (a *API) admitForm(c *call, fields map[string]string) (err error) {
-	c.identity, err = a.Identify(c.ctx, c.view, func() (*sigv4.Identity, error) { return a.signer(fields) })
+// admitForm is admit for the signer whom the fields name.
+func (a *API) admitForm(x *exchange, fields map[string]string) error {
+	identity, err := a.Identify(x.ctx, x.view, func() (*sigv4.Identity, error) { return a.signer(fields) })
 	if err != nil {
 		return err
 	}
-	if err := a.admitWho(c); err != nil {
+	if x.caller, err = a.recognize(x.request, identity); err != nil {
 		return err
 	}
 	// From here on the request is the PUT that the form stands for.
-	c.at.key = fields["key"]
-	if c.headers, err = c.formHeaders(fields); err != nil {
+	x.at.key = fields["key"]
+	if x.headers, err = x.formHeaders(fields); err != nil {
 		return err
 	}
-	if c.bucket, err = c.admission.Bucket(c.ctx, c.ask()); err != nil {
-		return c.own.judged(err)
-	}
-	if err := c.own.judged(nil); err != nil {
-		return err
-	}
-	c.ctx = c.occasion(metaapi.WithAdmission(c.ctx, &c.admission))
-	return nil
+	x.call, err = x.caller.enter()
+	return err
 }
 
 // The fields of a signature, in the order in which S3 misses them.
@@ -197,7 +191,7 @@ func (b *sizedBody) Read(p []byte) (int, error) {
 }
 
 // posted answers an upload as the form wants it: with a page to go to, or a status.
-func (c *call) posted(fields map[string]string, info *objects.Info) *httpd.Response {
+func (c *caller) posted(fields map[string]string, info *objects.Info) *httpd.Response {
 	location := c.bucketAddress() + "/" + url.PathEscape(c.at.key)
 	resp := c.response(http.StatusNoContent, 6)
 	resp.Set(hdrETag, quote(info.ETag))

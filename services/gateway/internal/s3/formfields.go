@@ -33,7 +33,7 @@ var plainHeaders = []string{
 
 // formHeaders are the headers that an upload by PUT would have in place of fields.
 // Those that came with the form speak of the form, and nobody signed them.
-func (c *call) formHeaders(fields map[string]string) (sigv4.Headers, error) {
+func (r *request) formHeaders(fields map[string]string) (sigv4.Headers, error) {
 	var h sigv4.Headers
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		value := fields[name]

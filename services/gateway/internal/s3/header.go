@@ -118,7 +118,7 @@ func ofTheBody(name string) bool {
 
 // hoist takes in the headers that the query holds instead of the request, as SDKs
 // write them into links. One that came as well counts once.
-func (c *call) hoist() error {
+func (c *caller) hoist() error {
 	for _, p := range c.query {
 		name := strings.ToLower(p.name)
 		if !isHeader(name) || ofTheBody(name) {

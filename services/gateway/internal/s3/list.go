@@ -39,8 +39,8 @@ func (c *call) listing() (l listing, err error) {
 
 // maxKeys reads the size of a page. For one below zero S3 has words of its own, and
 // others for versions.
-func (c *call) maxKeys(versions bool) (int, error) {
-	text := c.query.get("max-keys")
+func (r *request) maxKeys(versions bool) (int, error) {
+	text := r.query.get("max-keys")
 	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n < 0 {
 		message := "Argument maxKeys must be an integer between 0 and 2147483647"
 		if versions {
@@ -48,12 +48,12 @@ func (c *call) maxKeys(versions bool) (int, error) {
 		}
 		return 0, badArgument("maxKeys", text, message)
 	}
-	return c.number("max-keys", maxPage, maxPage)
+	return r.number("max-keys", maxPage, maxPage)
 }
 
 // urlEncoding reads encoding-type.
-func (c *call) urlEncoding() (bool, error) {
-	switch value, given := c.query.lookup("encoding-type"); {
+func (r *request) urlEncoding() (bool, error) {
+	switch value, given := r.query.lookup("encoding-type"); {
 	case !given:
 		return false, nil
 	case value == "url":

@@ -59,7 +59,7 @@ func (a *API) listen(c *call) (*httpd.Response, error) {
 	return resp, nil
 }
 
-func (a *API) listenToAll(*call) (*httpd.Response, error) {
+func (a *API) listenToAll(*caller) (*httpd.Response, error) {
 	return nil, fail(notImplemented, "Name a bucket: changes of all buckets at once cannot be watched.")
 }
 
@@ -114,8 +114,10 @@ func (l *listener) Close() error {
 
 // stillMay reports whether who sent the request might send it again.
 func (c *call) stillMay() bool {
-	again := &call{api: c.api, ctx: c.ctx, req: c.req, view: c.api.View(), route: c.route, at: c.at, query: c.query, headers: c.headers, identity: c.identity}
-	if c.api.admitWho(again) != nil {
+	now := *c.request
+	now.view = c.api.View()
+	again, err := c.api.recognize(&now, c.identity)
+	if err != nil {
 		return false
 	}
 	b, err := again.admission.Bucket(again.ctx, again.ask())

@@ -151,13 +151,13 @@ func (c *call) bypass() (bool, error) {
 }
 
 // may reports whether who reads an object may know more about it.
-func (c *call) may(op string) bool {
+func (c *caller) may(op string) bool {
 	act := c.own.act(op, access.Read)
 	return c.admission.May(access.Ask{Bucket: c.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts})
 }
 
 // lockFact is what a request wants of locks, by the name that conditions have for it.
-func (c *call) lockFact(name string) []string {
+func (c *caller) lockFact(name string) []string {
 	told := map[string]string{"legal-hold": c.header(hdrLegalHold), "mode": c.header(hdrLockMode), "retain-until-date": c.header(hdrLockUntil)}
 	switch c.route.op {
 	case putHold:
@@ -266,7 +266,7 @@ func (a *API) getRetention(c *call) (*httpd.Response, error) {
 	x.el("Mode", modeName(info.Retention))
 	x.el("RetainUntilDate", info.Retention.Until.UTC().Format(lockTime))
 	x.close("Retention")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }
 
 func (a *API) getLegalHold(c *call) (*httpd.Response, error) {
@@ -281,5 +281,5 @@ func (a *API) getLegalHold(c *call) (*httpd.Response, error) {
 	x.root("LegalHold")
 	x.el("Status", holdName(info.Hold))
 	x.close("LegalHold")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }

@@ -25,29 +25,29 @@ var storageClasses = map[string]bool{
 }
 
 // metadata reads what a request says about the object it creates.
-func (c *call) metadata() (m objects.Metadata, err error) {
+func (r *request) metadata() (m objects.Metadata, err error) {
 	m = objects.Metadata{
-		ContentType:        c.header("Content-Type"),
-		CacheControl:       c.header("Cache-Control"),
-		ContentDisposition: c.header("Content-Disposition"),
-		ContentEncoding:    withoutChunked(c.header("Content-Encoding")),
-		ContentLanguage:    c.header("Content-Language"),
-		Expires:            c.header("Expires"),
-		WebsiteRedirect:    c.header(hdrRedirect),
+		ContentType:        r.header("Content-Type"),
+		CacheControl:       r.header("Cache-Control"),
+		ContentDisposition: r.header("Content-Disposition"),
+		ContentEncoding:    withoutChunked(r.header("Content-Encoding")),
+		ContentLanguage:    r.header("Content-Language"),
+		Expires:            r.header("Expires"),
+		WebsiteRedirect:    r.header(hdrRedirect),
 	}
-	if r := m.WebsiteRedirect; r != "" && !strings.HasPrefix(r, "/") &&
-		!strings.HasPrefix(r, "http://") && !strings.HasPrefix(r, "https://") {
+	if to := m.WebsiteRedirect; to != "" && !strings.HasPrefix(to, "/") &&
+		!strings.HasPrefix(to, "http://") && !strings.HasPrefix(to, "https://") {
 		return m, fail(invalidRedirect, "")
 	}
-	if m.StorageClass, err = c.storageClass(); err != nil {
+	if m.StorageClass, err = r.storageClass(); err != nil {
 		return m, err
 	}
-	m.User, err = c.userMetadata()
+	m.User, err = r.userMetadata()
 	return m, err
 }
 
-func (c *call) storageClass() (string, error) {
-	switch class := c.header(hdrStorageClass); {
+func (r *request) storageClass() (string, error) {
+	switch class := r.header(hdrStorageClass); {
 	case class == "" || class == "STANDARD":
 		return "", nil
 	case class == "GLACIER" || class == "DEEP_ARCHIVE":
@@ -77,11 +77,11 @@ func withoutChunked(encoding string) string {
 // userMetadata collects the x-amz-meta headers, names in lower case. Values may
 // be raw UTF-8 or encoded by RFC 2047. One that is not UTF-8 is read as Latin-1,
 // the old default of HTTP.
-func (c *call) userMetadata() (map[string]string, error) {
+func (r *request) userMetadata() (map[string]string, error) {
 	var user map[string]string
 	total := 0
-	for i := range c.headers {
-		name := strings.ToLower(c.headers[i].Name)
+	for i := range r.headers {
+		name := strings.ToLower(r.headers[i].Name)
 		short, ok := strings.CutPrefix(name, metaPrefix)
 		if !ok {
 			continue
@@ -89,7 +89,7 @@ func (c *call) userMetadata() (map[string]string, error) {
 		if short == "" || !visible(short) || strings.ContainsAny(short, " :") {
 			return nil, fail(invalidArgument, "The metadata name %q is not valid.", name)
 		}
-		text := decodeText(c.headers[i].Value)
+		text := decodeText(r.headers[i].Value)
 		if user == nil {
 			user = make(map[string]string)
 		}

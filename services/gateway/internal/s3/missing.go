@@ -8,7 +8,7 @@ import (
 
 // mayMiss reports whether somebody may know that an object is not there: who may list the
 // bucket, or in it what begins with the object's name or its folder.
-func (c *call) mayMiss(at target) bool {
+func (c *caller) mayMiss(at target) bool {
 	folder := at.key[:strings.LastIndexByte(at.key, '/')+1]
 	for _, prefix := range [...][]string{nil, {at.key}, {folder}} {
 		facts := func(key string) []string {

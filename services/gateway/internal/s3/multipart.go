@@ -46,7 +46,7 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 	x.echoKey(c.at.key)
 	x.el("UploadId", id.String())
 	x.close("InitiateMultipartUploadResult")
-	resp := x.respond(c)
+	resp := x.respond(c.request)
 	if in.Checksum != "" {
 		resp.Set(hdrAlgorithm, string(in.Checksum))
 		resp.Set(hdrSumType, sumType(objects.Checksum{Composite: !in.FullObject}))
@@ -56,8 +56,8 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 }
 
 // upload reads the uploadId parameter.
-func (c *call) upload() (object.VersionID, error) {
-	id, err := object.ParseVersionID(c.query.get("uploadId"))
+func (r *request) upload() (object.VersionID, error) {
+	id, err := object.ParseVersionID(r.query.get("uploadId"))
 	if err != nil {
 		return id, fail(noSuchUpload, "")
 	}
@@ -92,11 +92,11 @@ func (a *API) uploadPart(c *call) (*httpd.Response, error) {
 
 // digestAsItCame has a wrong Content-MD5 repeated as S3 does for parts. For objects
 // it tells it in hexadecimal.
-func (c *call) digestAsItCame(err error) error {
+func (r *request) digestAsItCame(err error) error {
 	e := describe(err)
 	for i := range e.Extra {
 		if e.Extra[i].Name == "ExpectedDigest" {
-			e.Extra[i].Value = c.header("Content-MD5")
+			e.Extra[i].Value = r.header("Content-MD5")
 			return e
 		}
 	}
@@ -133,7 +133,7 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 		x.etag(part.ETag)
 		x.elSum(part.Checksum, false)
 		x.close("CopyPartResult")
-		return x.respond(c), nil
+		return x.respond(c.request), nil
 	})
 }
 
@@ -244,8 +244,8 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 
 // wholeSize is what the client says that an object in parts will have; -1 if it
 // does not say.
-func (c *call) wholeSize() (int64, error) {
-	text := c.header("x-amz-mp-object-size")
+func (r *request) wholeSize() (int64, error) {
+	text := r.header("x-amz-mp-object-size")
 	if text == "" {
 		return -1, nil
 	}
@@ -267,7 +267,7 @@ func completed(c *call, info *objects.Info) *httpd.Response {
 	x.etag(info.ETag)
 	x.elSum(info.Checksum, true)
 	x.close("CompleteMultipartUploadResult")
-	resp := x.respond(c)
+	resp := x.respond(c.request)
 	resp.Set(hdrVersion, info.VersionID)
 	c.tellExpiry(resp, info)
 	return resp

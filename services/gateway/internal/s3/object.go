@@ -13,19 +13,19 @@ import (
 )
 
 // checkLength refuses content of unknown length, and more than may come at once.
-func (c *call) checkLength() error {
-	if !c.req.HasLength && c.header(hdrDecodedLength) == "" {
+func (r *request) checkLength() error {
+	if !r.req.HasLength && r.header(hdrDecodedLength) == "" {
 		return fail(missingContentLength, "")
 	}
-	return c.checkSize()
+	return r.checkSize()
 }
 
 const hdrDecodedLength = "x-amz-decoded-content-length"
 
 // checkSize refuses a body that is too large by what the request's head says of it.
-func (c *call) checkSize() error {
-	size := c.req.ContentLength
-	if decoded, ok := offset(c.header(hdrDecodedLength)); ok {
+func (r *request) checkSize() error {
+	size := r.req.ContentLength
+	if decoded, ok := offset(r.header(hdrDecodedLength)); ok {
 		size = decoded
 	}
 	return fits(size, maxPutBytes)
@@ -156,13 +156,13 @@ func contentRange(offset, length, size int64) string {
 }
 
 // readFailed adds to a failed read what HTTP wants to know with it.
-func (c *call) readFailed(err error, info *objects.Info) error {
+func (r *request) readFailed(err error, info *objects.Info) error {
 	e := describe(err)
 	var about httpd.Response
 	switch {
 	case errors.Is(err, objects.ErrInvalidRange):
 		about.Set("Content-Range", "bytes */"+strconv.FormatInt(info.Size, 10))
-		e.Extra = append(e.Extra, httpd.Field{Name: "RangeRequested", Value: c.header("Range")})
+		e.Extra = append(e.Extra, httpd.Field{Name: "RangeRequested", Value: r.header("Range")})
 	case e.Status == http.StatusNotModified:
 		// What the client has may be used on: until when is news.
 		describeState(&about, info)
@@ -207,9 +207,9 @@ func (a *API) checkIfRange(c *call, in *objects.GetInput) error {
 }
 
 // overrides are the response-* parameters: what the answer's headers shall be.
-func (c *call) overrides() ([]httpd.Field, error) {
+func (r *request) overrides() ([]httpd.Field, error) {
 	var fields []httpd.Field
-	for _, p := range c.query {
+	for _, p := range r.query {
 		name, ok := strings.CutPrefix(p.name, "response-")
 		if !ok {
 			continue
@@ -314,7 +314,7 @@ func (a *API) getAttributes(c *call) (*httpd.Response, error) {
 		x.int("ObjectSize", info.Size)
 	}
 	x.close("GetObjectAttributesResponse")
-	resp := x.respond(c)
+	resp := x.respond(c.request)
 	resp.Set(hdrVersion, info.VersionID)
 	resp.Set(hdrLastModified, info.Modified.UTC().Format(http.TimeFormat))
 	return resp, nil

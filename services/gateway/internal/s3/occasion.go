@@ -14,7 +14,7 @@ var eventOf = map[string]string{
 
 // occasion has ctx say who changes objects, and how, where somebody is to hear of that.
 func (c *call) occasion(ctx context.Context) context.Context {
-	if c.bucket == nil || len(c.bucket.Notifications) == 0 {
+	if len(c.bucket.Notifications) == 0 {
 		return ctx
 	}
 	return events.On(ctx, &events.Occasion{

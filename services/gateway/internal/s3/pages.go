@@ -32,24 +32,20 @@ func (a *API) ruled(b *control.Bucket) *control.Bucket {
 
 // share adds to an answer what lets pages of other origins see it, if the bucket
 // has a rule for them.
-func (c *call) share(resp *httpd.Response) {
-	b := c.bucket
-	if b == nil { // not admitted: the one that the name stands for
-		b = c.view.Resolve(c.key, c.at.bucket)
-	}
-	fields := webapi.CORS(c.api.ruled(b), c.req)
-	if kept := c.req.Method == get || c.req.Method == head; len(fields) == 1 && !kept {
+func (a *API) share(x *exchange, resp *httpd.Response) {
+	fields := webapi.CORS(a.ruled(x.named()), x.req)
+	if kept := x.req.Method == get || x.req.Method == head; len(fields) == 1 && !kept {
 		return // without a rule that fits there is only what caches heed
 	}
 	resp.Header = append(resp.Header, fields...)
 }
 
-func (a *API) preflight(c *call) (*httpd.Response, error) {
-	_, err := access.Decide(c.ctx, a.Source(), &c.view, func(v access.Directory) (struct{}, error) {
-		return struct{}{}, webapi.Preflight(a.ruled(v.Resolve(nil, c.at.bucket)), c.req)
+func (a *API) preflight(x *exchange) (*httpd.Response, error) {
+	_, err := access.Decide(x.ctx, a.Source(), &x.view, func(v access.Directory) (struct{}, error) {
+		return struct{}{}, webapi.Preflight(a.ruled(v.Resolve(nil, x.at.bucket)), x.req)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return c.response(http.StatusOK, 0), nil
+	return x.response(http.StatusOK, 0), nil
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -52,7 +53,7 @@ func TestParseRange(t *testing.T) {
 
 func TestTables(t *testing.T) {
 	for s, r := range routes {
-		if r.op == "" || r.serve == nil {
+		if r.op == "" || r.serve == nil && r.service == nil && r.unsigned == nil || (r.need == access.Known && r.unsigned == nil) != (r.service != nil) {
 			t.Errorf("%+v has no operation", s)
 		}
 	}
@@ -234,7 +235,7 @@ func BenchmarkListing(b *testing.B) {
 			Location: objects.Location{Key: fmt.Sprintf("some/folder/file-%08d.jpg", i)}, Size: 123456, ETag: strings.Repeat("a", 32)})
 	}
 	a := New(Options{Owner: "owner"})
-	c := &call{req: &requestForBench, at: target{bucket: "b"}}
+	c := &call{caller: &caller{request: &request{req: &requestForBench, at: target{bucket: "b"}}}}
 	for b.Loop() {
 		l := listing{c: c}
 		l.begin()

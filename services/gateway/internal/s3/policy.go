@@ -84,5 +84,5 @@ func (a *API) getPolicyStatus(c *call) (*httpd.Response, error) {
 	x.root("PolicyStatus")
 	x.el("IsPublic", strconv.FormatBool(c.bucket.Policy.Public()))
 	x.close("PolicyStatus")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }

@@ -48,17 +48,17 @@ func (a *API) getBucketLocation(c *call) (*httpd.Response, error) {
 	x := newXML()
 	if at == oldestRegion { // which has no name in documents
 		x.b = append(x.b, `<LocationConstraint xmlns="`+namespace+`"/>`...)
-		return x.respond(c), nil
+		return x.respond(c.request), nil
 	}
 	x.root("LocationConstraint")
 	x.text(at)
 	x.close("LocationConstraint")
-	return x.respond(c), nil
+	return x.respond(c.request), nil
 }
 
 // create makes the call's bucket where somebody asked for it. An admin process from before
 // buckets had a location refuses one: while a cluster is upgraded that is forgotten.
-func (a *API) create(c *call, location string, settings []setting.Change) error {
+func (a *API) create(c *caller, location string, settings []setting.Change) error {
 	if location != "" && location != a.Region {
 		at, err := setting.Of("location", location)
 		if err != nil {
@@ -73,19 +73,10 @@ func (a *API) create(c *call, location string, settings []setting.Change) error 
 	return err
 }
 
-// region is that of the call's bucket, also for who may not use it.
-func (c *call) region() string {
-	b := c.bucket
-	if b == nil && c.view != nil {
-		b = c.view.Resolve(c.key, c.at.bucket)
-	}
-	return c.api.regionOf(b)
-}
-
 // bucketAddress is that of the call's bucket for others, without a slash at its end: as the
 // request has it, or below the domain of buckets for who asked a number, which is no name to
 // hand on.
-func (c *call) bucketAddress() string {
+func (c *caller) bucketAddress() string {
 	asked := strings.TrimSuffix(c.address(), "/")
 	host, port, err := net.SplitHostPort(c.req.Host)
 	if err != nil {

@@ -21,7 +21,7 @@ func TestAddressOfABucket(t *testing.T) {
 		{".s3.example.org", "hangar:3900", "/photos", "http://hangar:3900/photos"},
 	} {
 		a := &API{Options: Options{RootDomain: c.root}}
-		asked := &call{api: a, req: &httpd.Request{Host: c.host, RawPath: c.path}, at: target{bucket: "photos"}}
+		asked := &caller{api: a, request: &request{req: &httpd.Request{Host: c.host, RawPath: c.path}, at: target{bucket: "photos"}}}
 		if got := asked.bucketAddress(); got != c.want {
 			t.Errorf("%s at %s%s: %s, want %s", c.root, c.host, c.path, got, c.want)
 		}

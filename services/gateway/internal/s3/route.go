@@ -15,13 +15,16 @@ type route struct {
 	// op is S3's name of it, used for spans and metrics.
 	op     string
 	need   access.Need
-	serve  func(a *API, c *call) (*httpd.Response, error)
 	params []string
+	// A route has one of three handlers. serve is for a caller who was let into the bucket.
+	serve func(a *API, c *call) (*httpd.Response, error)
+	// service is for operations that need a key and no bucket: access.Known.
+	service func(a *API, c *caller) (*httpd.Response, error)
+	// unsigned is for requests whose line and headers do not say who asks: nobody does, or
+	// the body names the signer.
+	unsigned func(a *API, x *exchange) (*httpd.Response, error)
 	// each says that the operation asks for every object by itself.
 	each bool
-	// unsigned says that the request line and headers do not say who asks:
-	// nobody does, or the body names them.
-	unsigned bool
 	// listed says that an object's own list may let somebody in.
 	listed bool
 	// looks says that the operation shows what is there, and decides nothing by it.
@@ -67,11 +70,11 @@ var (
 // routes is the whole API. What is not here answers NotImplemented or
 // MethodNotAllowed.
 var routes = map[selector]*route{
-	{onService, get, "", false}: {op: "ListBuckets", newest: true, need: access.Known, serve: (*API).listBuckets,
+	{onService, get, "", false}: {op: "ListBuckets", newest: true, need: access.Known, service: (*API).listBuckets,
 		params: []string{"prefix", "max-buckets", "continuation-token", "bucket-region"}},
-	{onService, get, eventsParam, false}: {op: "ListenNotification", need: access.Known, serve: (*API).listenToAll},
+	{onService, get, eventsParam, false}: {op: "ListenNotification", need: access.Known, service: (*API).listenToAll},
 
-	{onBucket, put, "", false}:          {op: "CreateBucket", need: access.Known, serve: (*API).createBucket},
+	{onBucket, put, "", false}:          {op: "CreateBucket", need: access.Known, service: (*API).createBucket},
 	{onBucket, head, "", false}:         {op: "HeadBucket", need: access.Any, serve: (*API).headBucket},
 	{onBucket, del, "", false}:          {op: "DeleteBucket", need: access.Own, serve: (*API).deleteBucket},
 	{onBucket, get, "location", false}:  {op: "GetBucketLocation", need: access.Any, serve: (*API).getBucketLocation},
@@ -93,7 +96,7 @@ var routes = map[selector]*route{
 	{onBucket, get, "versions", false}: {op: "ListObjectVersions", looks: true, need: access.Read, serve: (*API).listVersions,
 		params: []string{"prefix", "delimiter", "key-marker", "version-id-marker", "max-keys", "encoding-type"}},
 	{onBucket, put, "acl", false}:     {op: "PutBucketAcl", ownHeaders: true, need: access.Own, serve: (*API).putBucketACL},
-	{onBucket, post, "", false}:       {op: postForm, encrypted: true, need: access.Write, serve: (*API).postObject, unsigned: true},
+	{onBucket, post, "", false}:       {op: postForm, encrypted: true, need: access.Write, unsigned: (*API).postObject},
 	{onBucket, post, "delete", false}: {op: "DeleteObjects", each: true, need: access.Write, serve: whileWanted((*API).deleteObjects)},
 
 	{onObject, get, "", false}:           {op: "GetObject", looks: true, listed: true, encrypted: true, need: access.Read, serve: (*API).getObject, params: readParams},
@@ -132,7 +135,7 @@ func whileWanted(serve func(*API, *call) (*httpd.Response, error)) func(*API, *c
 }
 
 // preflight answers browsers that ask before a request, of a bucket or an object.
-var preflight = &route{op: "Preflight", serve: (*API).preflight, unsigned: true}
+var preflight = &route{op: "Preflight", unsigned: (*API).preflight}
 
 // The routes of everything that can be configured on a bucket elsewhere and not here:
 // to ask for it, and to take away what is not there.

@@ -17,32 +17,34 @@ var showing = &route{op: "GetObject", looks: true, need: access.Read}
 // Show answers a GET or HEAD of an object in a bucket that is a site, to anybody: see
 // package site.
 func (a *API) Show(ctx context.Context, r *httpd.Request, bucket, key string) (*httpd.Response, *webapi.Error) {
-	c := &call{api: a, ctx: ctx, req: r, view: a.View(), route: showing, at: target{bucket, key}, identity: &sigv4.Identity{}}
-	c.headers = make(sigv4.Headers, len(r.Headers))
-	for i, f := range r.Headers {
-		c.headers[i] = sigv4.Header(f)
-	}
-	resp, err := a.show(c)
+	visit := &request{ctx: ctx, req: r, view: a.View(), route: showing, at: target{bucket, key}, headers: headersOf(r)}
+	resp, err := a.show(visit)
 	if err != nil {
 		e := describe(err)
 		a.LogFailure(ctx, r, e, err)
 		return nil, e
 	}
-	c.tellStale(resp)
 	return resp, nil
 }
 
-func (a *API) show(c *call) (*httpd.Response, error) {
-	if err := a.admitWho(c); err != nil {
-		return nil, err
-	}
-	ask := c.ask()
-	ask.Site = true
-	bucket, err := c.admission.Bucket(c.ctx, ask)
+func (a *API) show(r *request) (*httpd.Response, error) {
+	visitor, err := a.recognize(r, &sigv4.Identity{})
 	if err != nil {
 		return nil, err
 	}
-	c.bucket, c.ctx = bucket, metaapi.WithAdmission(c.ctx, &c.admission)
+	ask := visitor.ask()
+	ask.Site = true
+	bucket, err := visitor.admission.Bucket(r.ctx, ask)
+	if err != nil {
+		return nil, err
+	}
+	c := &call{caller: visitor, bucket: bucket}
+	c.ctx = metaapi.WithAdmission(c.ctx, &c.admission)
 	c.mayBeStale()
-	return a.read(c, c.req.Method == http.MethodHead)
+	resp, err := a.read(c, r.req.Method == http.MethodHead)
+	if err != nil {
+		return nil, err
+	}
+	c.tellStale(resp)
+	return resp, nil
 }

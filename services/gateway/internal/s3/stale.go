@@ -13,7 +13,7 @@ import (
 // mayBeStale has the reads of the request go on while a quorum cannot be asked, where the
 // bucket says so and the operation decides nothing.
 func (c *call) mayBeStale() {
-	if c.route.looks && c.bucket != nil && bool(c.bucket.StaleReads) {
+	if c.route.looks && bool(c.bucket.StaleReads) {
 		c.ctx, c.stale = metaapi.WithStale(c.ctx)
 	}
 }

@@ -15,8 +15,8 @@ import (
 // comes later is judged by what the upload began with.
 
 // continues reports whether the request is about an upload that has begun.
-func (c *call) continues() bool {
-	switch c.route.op {
+func (r *request) continues() bool {
+	switch r.route.op {
 	case "UploadPart", "UploadPartCopy", "CompleteMultipartUpload":
 		return true
 	}
@@ -26,7 +26,7 @@ func (c *call) continues() bool {
 // startFact is fact for what was said when the upload began. What made no difference was
 // not kept, such as the storage class that all objects have: policies that ask for that have
 // judged it. known is false for what each request says itself.
-func (c *call) startFact(key string) (values []string, known bool) {
+func (c *caller) startFact(key string) (values []string, known bool) {
 	name, ofLock := strings.CutPrefix(key, "s3:object-lock-")
 	tag, ofTag := strings.CutPrefix(key, requestTag)
 	header, ofHeader := strings.CutPrefix(key, "s3:x-amz-")
@@ -90,7 +90,7 @@ func lockFactOf(name string, u *objects.Begun) []string {
 }
 
 // started is what the request's upload began with; nil if there is none.
-func (c *call) started() *objects.Begun {
+func (c *caller) started() *objects.Begun {
 	c.begun.Do(func() {
 		b := c.view.Resolve(c.key, c.at.bucket)
 		id, err := c.upload()

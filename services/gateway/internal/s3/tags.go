@@ -22,8 +22,8 @@ const (
 )
 
 // headerTags reads the tags that a request gives the object it creates.
-func (c *call) headerTags() ([]objects.Tag, error) {
-	text := c.header(hdrTagging)
+func (r *request) headerTags() ([]objects.Tag, error) {
+	text := r.header(hdrTagging)
 	if text == "" {
 		return nil, nil
 	}
@@ -98,7 +98,7 @@ func (a *API) getObjectTagging(c *call) (*httpd.Response, error) {
 
 // newTags are those that a request gives an object, in its headers or its body. A policy
 // may ask for them before the operation does.
-func (c *call) newTags() ([]objects.Tag, error) {
+func (c *caller) newTags() ([]objects.Tag, error) {
 	c.tagged.Do(func() {
 		switch {
 		case c.route.op == putTagging:
@@ -112,7 +112,7 @@ func (c *call) newTags() ([]objects.Tag, error) {
 	return c.tags, c.wrongTags
 }
 
-func (c *call) bodyTags() ([]objects.Tag, error) {
+func (c *caller) bodyTags() ([]objects.Tag, error) {
 	var doc setting.TagDocument
 	if err := c.document(&strictly{"Tagging", &doc}); err != nil {
 		return nil, err
@@ -148,15 +148,15 @@ func (a *API) alter(c *call, status int, to objects.Alteration) (*httpd.Response
 }
 
 // marked words that a delete marker has nothing that could be asked for or changed.
-func (c *call) marked(err error, info *objects.Info) error {
+func (r *request) marked(err error, info *objects.Info) error {
 	if !info.DeleteMarker && describe(err).Name != methodNotAllowed.Name {
 		return err
 	}
-	return failWith(methodNotAllowed, "", "Method", c.req.Method, "ResourceType", "DeleteMarker")
+	return failWith(methodNotAllowed, "", "Method", r.req.Method, "ResourceType", "DeleteMarker")
 }
 
 // tellAttributes says what tags and locks an object has, as far as who asks may know.
-func (c *call) tellAttributes(resp *httpd.Response, info *objects.Info) {
+func (c *caller) tellAttributes(resp *httpd.Response, info *objects.Info) {
 	if len(info.Tags) > 0 && c.may("GetObjectTagging") {
 		resp.Set(hdrTagCount, strconv.Itoa(len(info.Tags)))
 	}

@@ -44,7 +44,7 @@ const (
 )
 
 // unpacks reports whether the body is an archive of many objects.
-func (c *call) unpacks() bool { return strings.EqualFold(c.header(hdrUnpack), "true") }
+func (r *request) unpacks() bool { return strings.EqualFold(r.header(hdrUnpack), "true") }
 
 // unpacking is an archive that becomes objects.
 type unpacking struct {
@@ -104,7 +104,7 @@ func (a *API) unpack(c *call) (*httpd.Response, error) {
 // hold reads an archive as a whole, so that nothing is stored of one that arrives otherwise
 // than it was sent. Longer ones pass by, unless a signature covers them: whoever changed one
 // on its way could have objects stored by it.
-func (c *call) hold(body *content.Body) (io.Reader, error) {
+func (c *caller) hold(body *content.Body) (io.Reader, error) {
 	size := body.Size()
 	if size >= 0 && size <= maxHeldBytes {
 		held := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
@@ -187,10 +187,8 @@ func (u *unpacking) put(key string, f *archive.File, from io.Reader) error {
 	case !utf8.ValidString(key):
 		return fail(invalidArgument, "The key must be UTF-8.")
 	}
-	one := &call{
-		ctx: u.ctx, api: u.api, req: u.req, view: u.view, route: u.route, at: target{u.at.bucket, key}, identity: u.identity,
-		key: u.key, bucket: u.bucket, facts: u.facts, secret: u.secret, headers: slices.Clone(u.headers),
-	}
+	file := &request{ctx: u.ctx, req: u.req, view: u.view, route: u.route, at: target{u.at.bucket, key}, headers: slices.Clone(u.headers)}
+	one := &call{caller: &caller{request: file, api: u.api, identity: u.identity, key: u.key, facts: u.facts}, bucket: u.bucket, secret: u.secret}
 	for name, value := range f.Headers {
 		one.headers = append(one.headers, sigv4.Header{Name: name, Value: value})
 	}
@@ -200,7 +198,7 @@ func (u *unpacking) put(key string, f *archive.File, from io.Reader) error {
 	if err := u.a.refuseUnbuilt(u.bucket, one.headers); err != nil {
 		return err
 	}
-	one.own = &subject{c: one, at: one.at}
+	one.own = &subject{c: one.caller, at: one.at}
 	right := u.admission.Part()
 	acts := append([]access.Act{one.own.act(putAction, access.Write)}, one.also()...)
 	if err := one.own.judged(right.Object(u.ctx, acts...)); err != nil {

@@ -167,8 +167,8 @@ var escapes = func() (t [utf8.RuneSelf]string) {
 }()
 
 // respond makes an answer of a finished document.
-func (x *document) respond(c *call) *httpd.Response {
-	resp := c.response(http.StatusOK, 1)
+func (x *document) respond(r *request) *httpd.Response {
+	resp := r.response(http.StatusOK, 1)
 	resp.Set(hdrContentType, xmlType)
 	resp.Body = x.b
 	return resp
@@ -215,7 +215,7 @@ func (p *pageReader) Close() error {
 
 // document reads the body of a request, a short document, into v. It can be called again:
 // policies may ask for what is in the body before the operation does.
-func (c *call) document(v any) error {
+func (c *caller) document(v any) error {
 	c.read.Do(func() {
 		var body *content.Body
 		if body, c.unread = c.body(maxXMLBytes); c.unread == nil {

@@ -1,0 +1,77 @@
+package s3
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"hangar.example/hangar.git/services/gateway/internal/access"
+	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/gateway/internal/content"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+)
+
+// caller is a request whose signature was verified, or that has none. Operations without a
+// bucket are served with a caller.
+type caller struct {
+	*request
+	api      *API
+	identity *sigv4.Identity
+	// key is nil for a request without a signature.
+	key *control.Key
+	// admission is the right by which the request is served; ctx carries it.
+	admission access.Admission
+	// facts are the values of condition keys that every API has.
+	facts *webapi.Facts
+	// own is the object that the request line names.
+	own *subject
+
+	// Policies may ask for the following before the operation does. Each is read once.
+	from      *subject // the source of a copy, see original
+	sourced   sync.Once
+	tags      []objects.Tag // see newTags
+	wrongTags error
+	tagged    sync.Once
+	beginning *objects.Begun // see started
+	begun     sync.Once
+	raw       []byte // the body, see document
+	unread    error
+	read      sync.Once
+}
+
+// call is a caller who was let into a bucket. Operations on buckets and objects are served
+// with a call.
+type call struct {
+	*caller
+	bucket *control.Bucket
+	// listed says that only the object's own access control list can let the caller in.
+	listed bool
+	// stale says whether the answer may be old; nil where it must not be.
+	stale *metaapi.Stale
+	// secret is the client's key for the object that the request is about, sourceSecret that
+	// of the source of a copy; nil for none.
+	secret, sourceSecret *clientkey.Key
+	// hidden says that the object is encrypted with a key that the request need not have.
+	hidden atomic.Bool
+	// sealed says that the object is encrypted with a key of Hangar.
+	sealed atomic.Bool
+}
+
+// body is the content of the request, verified as it is read.
+func (c *caller) body(limit int64) (*content.Body, error) { return content.New(c.source(limit)) }
+
+func (c *caller) source(limit int64) content.Source {
+	src := content.Source{Length: c.req.ContentLength, Headers: c.headers, Identity: c.identity, Limit: limit}
+	if c.req.Body != nil {
+		src.Reader = c.req.Body
+	}
+	return src
+}
+
+// location is the object that the request is about, or the version of the object.
+func (c *call) location() objects.Location {
+	return objects.Location{Bucket: c.bucket.ID, Key: c.at.key, VersionID: c.query.get("versionId")}
+}
