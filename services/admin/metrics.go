@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -56,7 +57,7 @@ func (m layoutMetrics) Collect(to chan<- prometheus.Metric) {
 	if view.Layout != nil {
 		gauge(descVersion, float64(view.Layout.Version))
 	}
-	var services []coordinator.Service
+	var services []adminv2.Service
 	if m.drive.Leading() {
 		if s := m.drive.Status(context.Background(), view); s != nil {
 			services = s.Services

@@ -128,6 +128,7 @@ var layers = map[string][]string{
 	"shared/cluster/allowance": {"object", "fault", "rpc", "quantity"},
 	"shared/cluster/adminapi":  {"object", "fault", "feature", "rpc", "control", "setting"},
 	"shared/cluster/sealkey":   {},
+	"shared/cluster/adminv2":   {"object", "feature", "plan", "setting", "control", "nodeapi", "allowance"},
 	"shared/runtime/natsd":     {"fault", "freespace", "certificate"},
 	"shared/runtime/lifecycle": {},
 	"shared/runtime/config":    {"fault", "quantity"},

@@ -15,40 +15,16 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 )
 
-// Phase is how far the change of a ring has come.
-type Phase string
-
-// The phases, in order.
-const (
-	// Fencing: until majorities have adopted the joint epoch, so that nothing
-	// is acknowledged in the one before.
-	Fencing Phase = "fencing"
-	// Marking: until majorities have told their low marks (rows only).
-	Marking Phase = "marking"
-	// Copying: until all is where the next assignment wants it.
-	Copying Phase = "copying"
-	// Ending: all is in place; the ring is about to end.
-	Ending Phase = "ending"
-)
-
-// Waiting names a node that the change waits for.
-type Waiting struct {
-	Node object.NodeID `json:"node"`
-	// Reason says what for, and what went wrong if anything did.
-	Reason string `json:"reason"`
-	// Partitions is how many wait.
-	Partitions int `json:"partitions"`
-}
-
 // Plan is what to do next for one joint ring.
 type Plan struct {
-	Phase Phase
+	Phase adminv2.Phase
 	// Adopt are the nodes to ask to adopt the epoch, in order.
 	Adopt []object.NodeID
 	// Marks are to be written down, one for each partition; nil: not yet, or
@@ -60,7 +36,7 @@ type Plan struct {
 	End bool
 	// Total and Done count the partitions that change hands.
 	Total, Done int
-	Waiting     []Waiting
+	Waiting     []adminv2.Waiting
 }
 
 // change is one joint ring and what is known of it.
@@ -70,7 +46,7 @@ type change struct {
 	skip    map[object.NodeID]bool
 	seen    *Seen
 	plan    Plan
-	waiting map[object.NodeID]*Waiting
+	waiting map[object.NodeID]*adminv2.Waiting
 }
 
 // Decide says what to do next for the ring of a service, which must be joint.
@@ -80,7 +56,7 @@ func Decide(service string, ring *layout.Ring, lowsEpoch uint64, skip []object.N
 	if seen == nil || seen.Epoch != ring.Epoch {
 		seen = NewSeen(ring.Epoch)
 	}
-	c := change{service: service, ring: ring, skip: map[object.NodeID]bool{}, seen: seen, waiting: map[object.NodeID]*Waiting{}}
+	c := change{service: service, ring: ring, skip: map[object.NodeID]bool{}, seen: seen, waiting: map[object.NodeID]*adminv2.Waiting{}}
 	for _, n := range skip {
 		c.skip[n] = true
 	}
@@ -93,17 +69,17 @@ func Decide(service string, ring *layout.Ring, lowsEpoch uint64, skip []object.N
 	c.count()
 	switch {
 	case !c.fenced():
-		c.plan.Phase = Fencing
+		c.plan.Phase = adminv2.Fencing
 	case service == control.ServiceMeta && lowsEpoch != ring.Epoch:
-		c.plan.Phase = Marking
+		c.plan.Phase = adminv2.Marking
 		c.mark()
 	case c.plan.Done < c.plan.Total:
-		c.plan.Phase = Copying
+		c.plan.Phase = adminv2.Copying
 		c.order()
 	case service == control.ServiceMeta && !c.counted():
-		c.plan.Phase = Copying
+		c.plan.Phase = adminv2.Copying
 	default:
-		c.plan.Phase, c.plan.End = Ending, true
+		c.plan.Phase, c.plan.End = adminv2.Ending, true
 	}
 	for _, w := range c.waiting {
 		if err := seen.down[w.Node]; err != nil {
@@ -111,7 +87,7 @@ func Decide(service string, ring *layout.Ring, lowsEpoch uint64, skip []object.N
 		}
 		c.plan.Waiting = append(c.plan.Waiting, *w)
 	}
-	slices.SortFunc(c.plan.Waiting, func(a, b Waiting) int { return compareNodes(a.Node, b.Node) })
+	slices.SortFunc(c.plan.Waiting, func(a, b adminv2.Waiting) int { return compareNodes(a.Node, b.Node) })
 	return c.plan
 }
 
@@ -121,7 +97,7 @@ func compareNodes(a, b object.NodeID) int { return bytes.Compare(a[:], b[:]) }
 func (c *change) await(n object.NodeID, reason string) {
 	w := c.waiting[n]
 	if w == nil {
-		w = &Waiting{Node: n, Reason: reason}
+		w = &adminv2.Waiting{Node: n, Reason: reason}
 		c.waiting[n] = w
 	}
 	w.Partitions++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -60,7 +61,7 @@ func TestNothingMovesBeforeTheFence(t *testing.T) {
 			s = NewSeen(2)
 			adopts(s, nil, step.adopted...)
 			p := Decide(service, oneRing(), 2, nil, s)
-			if fenced := p.Phase != Fencing; fenced != step.fenced || (len(p.Orders) > 0) != fenced || p.End {
+			if fenced := p.Phase != adminv2.Fencing; fenced != step.fenced || (len(p.Orders) > 0) != fenced || p.End {
 				t.Errorf("%s, adopted by %v: %+v", service, step.adopted, p)
 			}
 		}
@@ -68,7 +69,7 @@ func TestNothingMovesBeforeTheFence(t *testing.T) {
 			t.Errorf("%s: at first %+v", service, p)
 		}
 		s.Epoch = 1
-		if p := Decide(service, oneRing(), 2, nil, s); p.Phase != Fencing {
+		if p := Decide(service, oneRing(), 2, nil, s); p.Phase != adminv2.Fencing {
 			t.Errorf("%s: knowledge of another epoch led to %+v", service, p)
 		}
 	}
@@ -79,7 +80,7 @@ func TestMarksComeFromAMajority(t *testing.T) {
 	adopts(s, nil, 1, 4, 5)
 	adopts(s, marks(3), 2)
 	p := Decide(control.ServiceMeta, oneRing(), 0, nil, s)
-	if p.Phase != Marking || p.Marks != nil || len(p.Orders) > 0 || len(p.Waiting) != 2 || len(p.Adopt) != 2 {
+	if p.Phase != adminv2.Marking || p.Marks != nil || len(p.Orders) > 0 || len(p.Waiting) != 2 || len(p.Adopt) != 2 {
 		t.Errorf("with the marks of one: %+v", p)
 	}
 	adopts(s, marks(9), 4) // no member before: counts for nothing

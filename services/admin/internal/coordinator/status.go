@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -13,34 +14,18 @@ import (
 
 // Status is a change under way, as its driver sees it.
 type Status struct {
-	Version  uint64    `json:"version"`
-	Began    time.Time `json:"began"`
-	Services []Service `json:"services"`
-}
-
-// Service is how far the change of one service has come.
-type Service struct {
-	Service         string `json:"service"`
-	Epoch           uint64 `json:"epoch"`
-	Phase           Phase  `json:"phase"`
-	PartitionsTotal int    `json:"partitionsTotal"`
-	PartitionsDone  int    `json:"partitionsDone"`
-	ItemsDone       int64  `json:"itemsDone"`
-	ItemsTotal      int64  `json:"itemsTotal"`
-	BytesDone       int64  `json:"bytesDone"`
-	BytesTotal      int64  `json:"bytesTotal"`
-	// EstimateSeconds is nil when nobody can tell.
-	EstimateSeconds *int64    `json:"estimateSeconds"`
-	WaitingFor      []Waiting `json:"waitingFor"`
+	Version  uint64            `json:"version"`
+	Began    time.Time         `json:"began"`
+	Services []adminv2.Service `json:"services"`
 }
 
 func (s *Status) add(service string, epoch uint64, p Plan, seen *Seen, estimate *int64) {
 	m := seen.moved()
 	waiting := p.Waiting
 	if waiting == nil {
-		waiting = []Waiting{}
+		waiting = []adminv2.Waiting{}
 	}
-	s.Services = append(s.Services, Service{
+	s.Services = append(s.Services, adminv2.Service{
 		Service: service, Epoch: epoch, Phase: p.Phase, PartitionsTotal: p.Total, PartitionsDone: p.Done,
 		ItemsDone: m.Items, ItemsTotal: m.ItemsTotal, BytesDone: m.Bytes, BytesTotal: m.BytesTotal,
 		EstimateSeconds: estimate, WaitingFor: waiting,
@@ -79,8 +64,8 @@ func (d *Driver) Status(ctx context.Context, v *control.View) *Status {
 	s := &Status{Version: l.Version, Began: l.Change.Began}
 	for _, service := range control.StorageServices {
 		if ring := l.Ring(service); ring.Joint() {
-			nothing := Plan{Phase: Fencing, Total: ring.Moves()}
-			nothing.Waiting = []Waiting{{Reason: "for an admin process that drives the change", Partitions: nothing.Total}}
+			nothing := Plan{Phase: adminv2.Fencing, Total: ring.Moves()}
+			nothing.Waiting = []adminv2.Waiting{{Reason: "for an admin process that drives the change", Partitions: nothing.Total}}
 			s.add(service, ring.Epoch, nothing, NewSeen(ring.Epoch), nil)
 		}
 	}

@@ -6,20 +6,21 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-func listBlockErrors(c call) (answers[[]wire.BlockError], error) {
-	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) ([]wire.BlockError, error) {
+func listBlockErrors(c call) (adminv2.PerNode[[]adminv2.BlockError], error) {
+	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) ([]adminv2.BlockError, error) {
 		list, err := r.BlockErrors(ctx)
 		if err != nil {
 			return nil, err
 		}
-		now, out := c.s.ops.Now(), []wire.BlockError{}
+		now, out := c.s.ops.Now(), []adminv2.BlockError{}
 		for _, e := range list {
-			out = append(out, wire.BlockError{
+			out = append(out, adminv2.BlockError{
 				BlockHash: e.Hash.String(), RefCount: e.References, ErrorCount: e.Errors,
 				LastTrySecsAgo: wire.SecondsBetween(e.LastTry, now), NextTryInSecs: wire.SecondsBetween(now, e.NextTry), Message: e.Message,
 			})
@@ -29,12 +30,12 @@ func listBlockErrors(c call) (answers[[]wire.BlockError], error) {
 }
 
 // getBlockInfo leaves out nodes that do not know the block when it asks several.
-func getBlockInfo(c call, in wire.WhichBlock) (out answers[wire.BlockInfo], err error) {
+func getBlockInfo(c call, in adminv2.WhichBlock) (out adminv2.PerNode[adminv2.BlockInfo], err error) {
 	if in.BlockHash == nil {
 		return out, invalid("give a blockHash")
 	}
 	several := severalServices(c)
-	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (wire.BlockInfo, error) {
+	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (adminv2.BlockInfo, error) {
 		info, err := r.BlockInfo(ctx, *in.BlockHash)
 		if several && fault.Is(err, fault.NotFound) {
 			err = fault.New(fault.NotImplemented, "no block %s", *in.BlockHash)
@@ -56,7 +57,7 @@ func parseHashes(in []string) ([]object.Hash, error) {
 	return out, nil
 }
 
-func retryBlockResync(c call, in wire.RetryBlocks) (out answers[wire.RetriedBlocks], err error) {
+func retryBlockResync(c call, in adminv2.RetryBlocks) (out adminv2.PerNode[adminv2.RetriedBlocks], err error) {
 	if in.All == (in.BlockHashes != nil) {
 		return out, invalid("give either all or blockHashes")
 	}
@@ -65,7 +66,7 @@ func retryBlockResync(c call, in wire.RetryBlocks) (out answers[wire.RetriedBloc
 	}
 	missing := absence(c)
 	hashes, wrong := parseHashes(in.BlockHashes)
-	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (none wire.RetriedBlocks, _ error) {
+	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (none adminv2.RetriedBlocks, _ error) {
 		if wrong != nil || !in.All && len(hashes) == 0 { // none would mean all
 			return none, wrong
 		}
@@ -73,27 +74,27 @@ func retryBlockResync(c call, in wire.RetryBlocks) (out answers[wire.RetriedBloc
 		if err == nil && n == 0 && !in.All {
 			return none, fault.New(missing, "none of these blocks is in error here")
 		}
-		return wire.RetriedBlocks{Count: n}, err
+		return adminv2.RetriedBlocks{Count: n}, err
 	})
 }
 
-func purgeBlocks(c call, in []string) (out answers[wire.PurgedBlocks], err error) {
+func purgeBlocks(c call, in []string) (out adminv2.PerNode[adminv2.PurgedBlocks], err error) {
 	if err := tooMany(len(in)); err != nil {
 		return out, err
 	}
 	hashes, wrong := parseHashes(in)
-	return ask(c, ops.BlockServiceOnly, ops.SlowAnswer, func(ctx context.Context, r nodeapi.Remote) (none wire.PurgedBlocks, _ error) {
+	return ask(c, ops.BlockServiceOnly, ops.SlowAnswer, func(ctx context.Context, r nodeapi.Remote) (none adminv2.PurgedBlocks, _ error) {
 		if wrong != nil || len(hashes) == 0 {
 			return none, wrong
 		}
 		p, err := r.PurgeBlocks(ctx, hashes)
-		return wire.PurgedBlocks{
+		return adminv2.PurgedBlocks{
 			BlocksPurged: p.Blocks, ObjectsDeleted: p.Objects, UploadsDeleted: p.Uploads, VersionsDeleted: p.Versions, BlockRefsPurged: p.References,
 		}, err
 	})
 }
 
-func cleanupIncompleteUploads(c call, in wire.OlderThan) (out wire.CleanedUp, err error) {
+func cleanupIncompleteUploads(c call, in adminv2.OlderThan) (out adminv2.CleanedUp, err error) {
 	id, err := parseBucket(in.BucketID)
 	if err != nil {
 		return out, err

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -14,20 +15,20 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/wire"
 )
 
-func listBuckets(c call) ([]wire.BucketItem, error) {
-	v, items := c.s.ops.View(), []wire.BucketItem{}
+func listBuckets(c call) ([]adminv2.BucketItem, error) {
+	v, items := c.s.ops.View(), []adminv2.BucketItem{}
 	buckets, err := pageOfBuckets(c, v.Buckets())
 	for _, b := range buckets {
-		item := wire.BucketItem{ID: wire.BucketID(b.ID), Created: b.Created, GlobalAliases: wire.NonNil(v.GlobalAliases(b.ID)), LocalAliases: []wire.LocalAlias{}}
+		item := adminv2.BucketItem{ID: adminv2.Bucket(b.ID), Created: b.Created, GlobalAliases: wire.NonNil(v.GlobalAliases(b.ID)), LocalAliases: []adminv2.LocalAlias{}}
 		for _, l := range v.LocalAliases(b.ID) {
-			item.LocalAliases = append(item.LocalAliases, wire.LocalAlias{AccessKeyID: l.KeyID, Alias: l.Name})
+			item.LocalAliases = append(item.LocalAliases, adminv2.LocalAlias{AccessKeyID: l.KeyID, Alias: l.Name})
 		}
 		items = append(items, item)
 	}
 	return items, err
 }
 
-func getBucketInfo(c call) (info wire.BucketInfo, err error) {
+func getBucketInfo(c call) (info adminv2.BucketInfo, err error) {
 	by, value, err := one(c, "id", "globalAlias", "search")
 	if err != nil {
 		return info, err
@@ -51,7 +52,7 @@ func getBucketInfo(c call) (info wire.BucketInfo, err error) {
 		return info, control.NoSuchBucket(value)
 	}
 	info = wire.DescribeBucket(v, b)
-	return info, c.s.count(c.ctx, &info)
+	return info, c.s.count(c.ctx, b.ID, &info)
 }
 
 // findBucket finds the bucket with an id or a global alias, else the one bucket whose id
@@ -75,7 +76,7 @@ func findBucket(v *control.View, pattern string) (found *control.Bucket, err err
 // changed answers a change of a bucket with what the bucket is now. The change
 // is made, so counts that cannot be had do not make it an error: the header
 // X-Hangar-Usage then says "unavailable" and they are zero.
-func changed(c call, id object.BucketID, r ops.Receipt, err error) (info wire.BucketInfo, _ error) {
+func changed(c call, id object.BucketID, r ops.Receipt, err error) (info adminv2.BucketInfo, _ error) {
 	if err != nil {
 		return info, err
 	}
@@ -86,14 +87,14 @@ func changed(c call, id object.BucketID, r ops.Receipt, err error) (info wire.Bu
 		return info, control.NoSuchBucket(id.String())
 	}
 	info = wire.DescribeBucket(v, b)
-	if err := c.s.count(c.ctx, &info); err != nil {
+	if err := c.s.count(c.ctx, b.ID, &info); err != nil {
 		c.s.log.WarnContext(c.ctx, "counting a bucket", "bucket", id, "error", err)
 		c.Set(HeaderUsage, "unavailable")
 	}
 	return info, nil
 }
 
-func createBucket(c call, in wire.NewBucket) (none wire.BucketInfo, _ error) {
+func createBucket(c call, in adminv2.NewBucket) (none adminv2.BucketInfo, _ error) {
 	name := ""
 	if in.GlobalAlias != nil {
 		if name = *in.GlobalAlias; name == "" {
@@ -123,7 +124,7 @@ func deleteBucket(c call, _ nothing) (nothing, error) {
 	return nothing{}, err
 }
 
-func parseWebsite(w wire.WebsiteAccess) (none setting.Change, _ error) {
+func parseWebsite(w adminv2.WebsiteAccess) (none setting.Change, _ error) {
 	switch {
 	case w.Enabled == nil:
 		return none, invalid("websiteAccess: give enabled")
@@ -144,7 +145,7 @@ func parseWebsite(w wire.WebsiteAccess) (none setting.Change, _ error) {
 	return fromS3("website", document)
 }
 
-func updateBucket(c call, in wire.BucketUpdate) (none wire.BucketInfo, _ error) {
+func updateBucket(c call, in adminv2.BucketUpdate) (none adminv2.BucketInfo, _ error) {
 	id, err := parseBucket(c.Query("id"))
 	if err != nil {
 		return none, err
@@ -163,7 +164,7 @@ func updateBucket(c call, in wire.BucketUpdate) (none wire.BucketInfo, _ error) 
 
 // parseSettings finds the settings that an update is about: those that Garage has too
 // have names of their own. there are the lifecycle rules that the bucket has.
-func parseSettings(in wire.BucketUpdate, there setting.Lifecycle) (changes []setting.Change, err error) {
+func parseSettings(in adminv2.BucketUpdate, there setting.Lifecycle) (changes []setting.Change, err error) {
 	set := func(name string, value any) {
 		c, wrong := setting.Of(name, value)
 		changes, err = append(changes, c), errors.Join(err, wrong)
@@ -199,7 +200,7 @@ func parseSettings(in wire.BucketUpdate, there setting.Lifecycle) (changes []set
 	return changes, err
 }
 
-func checkPermissions(in wire.PermissionChange) error {
+func checkPermissions(in adminv2.PermissionChange) error {
 	switch {
 	case in.AccessKeyID == "":
 		return invalid("give an accessKeyId")
@@ -209,7 +210,7 @@ func checkPermissions(in wire.PermissionChange) error {
 	return nil
 }
 
-func allowBucketKey(c call, in wire.PermissionChange) (none wire.BucketInfo, _ error) {
+func allowBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo, _ error) {
 	id, err := parseBucket(in.BucketID)
 	if err == nil {
 		err = checkPermissions(in)
@@ -221,7 +222,7 @@ func allowBucketKey(c call, in wire.PermissionChange) (none wire.BucketInfo, _ e
 	return changed(c, id, r, err)
 }
 
-func denyBucketKey(c call, in wire.PermissionChange) (none wire.BucketInfo, _ error) {
+func denyBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo, _ error) {
 	id, err := parseBucket(in.BucketID)
 	if err == nil {
 		err = checkPermissions(in)
@@ -238,7 +239,7 @@ func denyBucketKey(c call, in wire.PermissionChange) (none wire.BucketInfo, _ er
 
 // parseAlias returns the bucket, the key (empty for a global alias) and the name. What is
 // empty is not given: some clients send every field.
-func parseAlias(a wire.AliasChange) (id object.BucketID, keyID, name string, err error) {
+func parseAlias(a adminv2.AliasChange) (id object.BucketID, keyID, name string, err error) {
 	if id, err = parseBucket(cmp.Or(a.BucketID, a.ID)); err != nil {
 		return id, "", "", err
 	}
@@ -253,7 +254,7 @@ func parseAlias(a wire.AliasChange) (id object.BucketID, keyID, name string, err
 	return id, "", "", invalid("give either globalAlias, or localAlias and accessKeyId")
 }
 
-func addBucketAlias(c call, in wire.AliasChange) (none wire.BucketInfo, _ error) {
+func addBucketAlias(c call, in adminv2.AliasChange) (none adminv2.BucketInfo, _ error) {
 	id, keyID, name, err := parseAlias(in)
 	if err != nil {
 		return none, err
@@ -262,7 +263,7 @@ func addBucketAlias(c call, in wire.AliasChange) (none wire.BucketInfo, _ error)
 	return changed(c, id, r, err)
 }
 
-func removeBucketAlias(c call, in wire.AliasChange) (none wire.BucketInfo, _ error) {
+func removeBucketAlias(c call, in adminv2.AliasChange) (none adminv2.BucketInfo, _ error) {
 	id, keyID, name, err := parseAlias(in)
 	if err != nil {
 		return none, err

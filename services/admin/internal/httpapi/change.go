@@ -1,20 +1,20 @@
 package httpapi
 
 import (
-	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-func describeChange(c call) *wire.ChangeJSON {
+func describeChange(c call) *adminv2.ChangeJSON {
 	s := c.s.ops.ChangeStatus(c.ctx)
 	if s == nil {
 		return nil
 	}
-	out := &wire.ChangeJSON{Version: s.Version, StartedAt: s.Began, Services: wire.NonNil(s.Services), Skipped: []wire.NodeID{}}
+	out := &adminv2.ChangeJSON{Version: s.Version, StartedAt: s.Began, Services: wire.NonNil(s.Services), Skipped: []adminv2.NodeID{}}
 	if l := c.s.ops.View().Layout; l != nil && l.Change != nil {
-		out.Skipped = wire.NodeIDs(l.Change.Skip)
+		out.Skipped = adminv2.Nodes(l.Change.Skip)
 	}
-	order := map[coordinator.Phase]int{coordinator.Fencing: 1, coordinator.Marking: 2, coordinator.Copying: 3, coordinator.Ending: 4}
+	order := map[adminv2.Phase]int{adminv2.Fencing: 1, adminv2.Marking: 2, adminv2.Copying: 3, adminv2.Ending: 4}
 	for _, service := range s.Services {
 		if out.Phase == "" || order[service.Phase] < order[out.Phase] {
 			out.Phase = service.Phase
@@ -23,8 +23,8 @@ func describeChange(c call) *wire.ChangeJSON {
 	return out
 }
 
-func getClusterLayoutHistory(c call) (wire.LayoutHistory, error) {
-	v, out := c.s.ops.View(), wire.LayoutHistory{Versions: []wire.PastVersion{}}
+func getClusterLayoutHistory(c call) (adminv2.LayoutHistory, error) {
+	v, out := c.s.ops.View(), adminv2.LayoutHistory{Versions: []adminv2.PastVersion{}}
 	if v.Layout != nil {
 		out.CurrentVersion, out.MinAck = v.Layout.Version, v.Layout.Version
 		if v.Layout.Joint() {
@@ -32,7 +32,7 @@ func getClusterLayoutHistory(c call) (wire.LayoutHistory, error) {
 		}
 	}
 	for _, l := range v.PastLayouts(c.s.ops.Now()) {
-		p := wire.PastVersion{Version: l.Version, Status: "Historical", StorageNodes: len(l.Roles), AppliedAt: l.At, Outcome: l.Status, Roles: []wire.AssignedRole{}}
+		p := adminv2.PastVersion{Version: l.Version, Status: "Historical", StorageNodes: len(l.Roles), AppliedAt: l.At, Outcome: l.Status, Roles: []adminv2.AssignedRole{}}
 		switch l.Version {
 		case out.CurrentVersion:
 			p.Status, p.GatewayNodes = "Current", len(c.s.describeLayout(v.Layout, nil).Roles)-len(l.Roles)
@@ -52,16 +52,16 @@ func getClusterLayoutHistory(c call) (wire.LayoutHistory, error) {
 }
 
 // trackers say how far a change has come as Garage says it of each node.
-func (s *Server) trackers(change *wire.ChangeJSON) map[string]wire.UpdateTracker {
+func (s *Server) trackers(change *adminv2.ChangeJSON) map[string]adminv2.UpdateTracker {
 	before := change.Version - 1
-	t := wire.UpdateTracker{Ack: change.Version, Sync: before, SyncAck: before}
+	t := adminv2.UpdateTracker{Ack: change.Version, Sync: before, SyncAck: before}
 	switch change.Phase {
-	case coordinator.Fencing:
+	case adminv2.Fencing:
 		t.Ack = before
-	case coordinator.Ending:
+	case adminv2.Ending:
 		t.Sync = change.Version
 	}
-	all := make(map[string]wire.UpdateTracker)
+	all := make(map[string]adminv2.UpdateTracker)
 	for _, r := range s.describeLayout(s.ops.View().Layout, nil).Roles {
 		all[r.ID] = t
 	}
@@ -69,14 +69,14 @@ func (s *Server) trackers(change *wire.ChangeJSON) map[string]wire.UpdateTracker
 }
 
 // version reads it; missing says what to give.
-func versionOf(a wire.AtVersion, missing string) (uint64, error) {
+func versionOf(a adminv2.AtVersion, missing string) (uint64, error) {
 	if a.Version == nil {
 		return 0, invalid(missing)
 	}
 	return *a.Version, nil
 }
 
-func clusterLayoutSkipDeadNodes(c call, in wire.SkipOrder) (none wire.SkippedNodes, _ error) {
+func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.SkippedNodes, _ error) {
 	version, err := versionOf(in.AtVersion, "give the version that is under way")
 	if l := c.s.ops.View().Layout; err == nil && (l == nil || l.Change == nil) {
 		err = invalid("no layout change is under way")
@@ -89,10 +89,10 @@ func clusterLayoutSkipDeadNodes(c call, in wire.SkipOrder) (none wire.SkippedNod
 		return none, err
 	}
 	c.applied(receipt)
-	return wire.SkippedNodes{AckUpdated: wire.NodeIDs(skipped.Nodes), SyncUpdated: wire.NodeIDs(skipped.Copies)}, nil
+	return adminv2.SkippedNodes{AckUpdated: adminv2.Nodes(skipped.Nodes), SyncUpdated: adminv2.Nodes(skipped.Copies)}, nil
 }
 
-func abortClusterLayoutChange(c call, in wire.AtVersion) (none wire.ClusterLayout, _ error) {
+func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.ClusterLayout, _ error) {
 	version, err := versionOf(in, "give the version that is under way")
 	if err != nil {
 		return none, err

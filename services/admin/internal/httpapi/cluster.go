@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -17,10 +18,10 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/wire"
 )
 
-func getClusterHealth(c call) (wire.ClusterHealth, error) {
+func getClusterHealth(c call) (adminv2.ClusterHealth, error) {
 	c.s.ops.LookAround(c.ctx)
 	h := c.s.ops.Health()
-	return wire.ClusterHealth{
+	return adminv2.ClusterHealth{
 		Status: h.Status, KnownNodes: h.KnownNodes, ConnectedNodes: h.ConnectedNodes,
 		StorageNodes: h.StorageNodes, StorageNodesOK: h.StorageNodesOK, StorageNodesUp: h.StorageNodesUp,
 		Partitions: h.Partitions, PartitionsQuorum: h.PartitionsQuorum, PartitionsAllOK: h.PartitionsAllOK,
@@ -28,10 +29,10 @@ func getClusterHealth(c call) (wire.ClusterHealth, error) {
 	}, nil
 }
 
-func getClusterStatus(c call) (wire.ClusterStatus, error) {
+func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	c.s.ops.LookAround(c.ctx)
 	h := c.s.ops.Health()
-	v, status := c.s.ops.View(), wire.ClusterStatus{Nodes: []wire.NodeStatus{}, Warnings: wire.NonNil(append(h.Wrong, h.Warnings...))}
+	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Warnings: wire.NonNil(append(h.Wrong, h.Warnings...))}
 	heard := map[object.NodeID]bool{}
 	for _, n := range c.s.ops.Nodes() {
 		heard[n.ID] = true
@@ -44,10 +45,10 @@ func getClusterStatus(c call) (wire.ClusterStatus, error) {
 				status.Nodes = append(status.Nodes, c.s.describe(ops.Node{ID: r.Node, Service: r.Service}, v))
 			}
 		}
-		status.AddBystanders(v.Layout)
+		wire.AddBystanders(&status, v.Layout)
 	}
 	addQueues(c, status.Nodes)
-	slices.SortFunc(status.Nodes, func(a, b wire.NodeStatus) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(status.Nodes, func(a, b adminv2.NodeStatus) int { return cmp.Compare(a.ID, b.ID) })
 	status.Change, status.FeatureLevel, status.Outdated = describeChange(c), v.Cluster.Level, []string{}
 	status.ZoneLimits = wire.DescribeLimits(v.Lines)
 	status.SealKeys = append([]string{}, v.Cluster.Seals...)
@@ -61,7 +62,7 @@ func getClusterStatus(c call) (wire.ClusterStatus, error) {
 const queueTime = time.Second
 
 // addQueues says of the nodes that are up how many blocks they have yet to fetch.
-func addQueues(c call, nodes []wire.NodeStatus) {
+func addQueues(c call, nodes []adminv2.NodeStatus) {
 	// Who was not reached stays without a figure; the question itself cannot be wrong.
 	told, _ := ops.Ask(c.ctx, c.s.ops, ops.Question{Nodes: ops.AllNodes, Services: ops.BlockServiceOnly, Timeout: queueTime},
 		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
@@ -80,7 +81,7 @@ func addQueues(c call, nodes []wire.NodeStatus) {
 }
 
 // describe writes a node with its role.
-func (s *Server) describe(n ops.Node, v *control.View) wire.NodeStatus {
+func (s *Server) describe(n ops.Node, v *control.View) adminv2.NodeStatus {
 	status := wire.DescribeNode(s.ops.Housed(n), s.ops.Now())
 	if v.Layout != nil {
 		for _, r := range v.Layout.Roles {
@@ -91,7 +92,7 @@ func (s *Server) describe(n ops.Node, v *control.View) wire.NodeStatus {
 	}
 	if n.Service == ops.ServiceMeta || n.Service == ops.ServiceBlocks {
 		status.Duty = s.ops.Duty(n.Service, n.ID)
-		status.Draining = status.Duty == ops.DutyLeaving
+		status.Draining = status.Duty == adminv2.DutyLeaving
 	}
 	return status
 }
@@ -99,7 +100,7 @@ func (s *Server) describe(n ops.Node, v *control.View) wire.NodeStatus {
 // countingTime is how long it is tried to count all buckets.
 const countingTime = 10 * time.Second
 
-func getClusterStatistics(c call) (wire.ClusterStatistics, error) {
+func getClusterStatistics(c call) (adminv2.ClusterStatistics, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, countingTime)
 	defer cancel()
 	all := c.s.ops.Statistics(ctx)
@@ -113,7 +114,7 @@ func getClusterStatistics(c call) (wire.ClusterStatistics, error) {
 		_, size := ops.PartitionUse(&v.Layout.Blocks, v.Layout.Roles)
 		fmt.Fprintf(&b, "Usable capacity: %s\n", wire.Size(size*int64(len(v.Layout.Blocks.Assign))))
 	}
-	out := wire.ClusterStatistics{
+	out := adminv2.ClusterStatistics{
 		BucketCount: &all.Buckets, DataAvail: all.DataAvailable, MetadataAvail: all.MetaAvailable, IncompleteAvailInfo: &all.Incomplete,
 	}
 	if all.Objects != nil {
@@ -128,7 +129,7 @@ func getClusterStatistics(c call) (wire.ClusterStatistics, error) {
 }
 
 // holdings adds up what the storage nodes hold.
-func holdings(c call, out *wire.ClusterStatistics, b *strings.Builder) error {
+func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error {
 	told, err := ops.Ask(c.ctx, c.s.ops, ops.Question{Nodes: ops.AllNodes, Services: ops.StorageServices, Timeout: ops.QuickAnswer},
 		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
 	if err != nil {
@@ -141,7 +142,7 @@ func holdings(c call, out *wire.ClusterStatistics, b *strings.Builder) error {
 		}
 		if k := f.Blocks; k != nil {
 			if out.BlockManagerStats == nil {
-				out.BlockManagerStats, out.BlockBytes = &wire.BlockManagerStats{}, new(int64)
+				out.BlockManagerStats, out.BlockBytes = &adminv2.BlockManagerStats{}, new(int64)
 			}
 			sum, one := out.BlockManagerStats, wire.DescribeBlocks(k)
 			sum.RCEntries += one.RCEntries

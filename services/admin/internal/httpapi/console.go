@@ -19,7 +19,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -379,9 +379,9 @@ func (s *Server) actor(session console.Session, a console.Ask) (*control.Key, er
 }
 
 // createConsoleLink is for who may do everything.
-func createConsoleLink(c call, _ nothing) (wire.ConsoleLink, error) {
+func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
 	if c.token != nil && !c.token.Allows("*") {
-		return wire.ConsoleLink{}, accessDenied
+		return adminv2.ConsoleLink{}, accessDenied
 	}
-	return wire.ConsoleLink{Path: c.s.ConsolePath()}, nil
+	return adminv2.ConsoleLink{Path: c.s.ConsolePath()}, nil
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -112,5 +112,5 @@ func (s *Server) fail(c *fiber.Ctx, err error) error {
 		s.log.ErrorContext(c.UserContext(), "admin request failed", "method", c.Method(), "path", c.Path(), "error", err)
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")
-	return c.Status(e.status).JSON(wire.ErrorBody{Code: e.code, Message: e.msg, Region: s.ops.View().Cluster.Region, Path: c.Path()})
+	return c.Status(e.status).JSON(adminv2.ErrorBody{Code: e.code, Message: e.msg, Region: s.ops.View().Cluster.Region, Path: c.Path()})
 }

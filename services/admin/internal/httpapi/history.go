@@ -6,9 +6,10 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/history"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-func getClusterHistory(c call) (wire.ClusterHistory, error) {
+func getClusterHistory(c call) (adminv2.ClusterHistory, error) {
 	zone, place := c.Query("zone"), c.Query("place")
 	part := zone != "" || place != ""
 	day := c.s.day.Day(func(p history.Place) bool {

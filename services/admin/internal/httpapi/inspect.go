@@ -4,10 +4,11 @@ import (
 	"fmt"
 
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-func inspectObject(c call) (out wire.InspectedObject, err error) {
+func inspectObject(c call) (out adminv2.InspectedObject, err error) {
 	id, err := parseBucket(c.Query("bucketId"))
 	if err != nil {
 		return out, err
@@ -20,7 +21,7 @@ func inspectObject(c call) (out wire.InspectedObject, err error) {
 	if err != nil {
 		return out, err
 	}
-	out = wire.InspectedObject{BucketID: wire.BucketID(id), Key: key, Versions: []wire.ObjectVersion{}}
+	out = adminv2.InspectedObject{BucketID: adminv2.Bucket(id), Key: key, Versions: []adminv2.ObjectVersion{}}
 	for _, v := range versions {
 		out.Versions = append(out.Versions, wire.DescribeVersion(v))
 	}

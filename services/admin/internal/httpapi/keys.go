@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
 
@@ -12,16 +13,16 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/wire"
 )
 
-func listKeys(c call) ([]wire.KeyItem, error) {
-	now, items := c.s.ops.Now(), []wire.KeyItem{}
+func listKeys(c call) ([]adminv2.KeyItem, error) {
+	now, items := c.s.ops.Now(), []adminv2.KeyItem{}
 	keys, err := page(c, c.s.ops.View().Keys(), keyID)
 	for _, k := range keys {
-		items = append(items, wire.KeyItem{ID: k.ID, Name: k.Name, Created: k.Created, Expiration: k.Expiration, Expired: k.Expired(now)})
+		items = append(items, adminv2.KeyItem{ID: k.ID, Name: k.Name, Created: k.Created, Expiration: k.Expiration, Expired: k.Expired(now)})
 	}
 	return items, err
 }
 
-func getKeyInfo(c call) (info wire.KeyInfo, err error) {
+func getKeyInfo(c call) (info adminv2.KeyInfo, err error) {
 	by, value, err := one(c, "id", "search")
 	if err != nil {
 		return info, err
@@ -62,7 +63,7 @@ func findKey(v *control.View, pattern string) (found *control.Key, err error) {
 }
 
 // folderPolicy is the policy by which a key may use a folder.
-func folderPolicy(v *control.View, f wire.KeyFolder) (json.RawMessage, error) {
+func folderPolicy(v *control.View, f adminv2.KeyFolder) (json.RawMessage, error) {
 	id, err := parseBucket(f.BucketID)
 	switch {
 	case err != nil:
@@ -77,7 +78,7 @@ func folderPolicy(v *control.View, f wire.KeyFolder) (json.RawMessage, error) {
 	return policy.Folder{Part: policy.Part{Bucket: id.Long(), Prefix: f.Prefix}, Read: f.Read, Write: f.Write}.Policy(), nil
 }
 
-func parseKeyChange(v *control.View, k wire.KeyChange) (ops.KeyChange, error) {
+func parseKeyChange(v *control.View, k adminv2.KeyChange) (ops.KeyChange, error) {
 	c := ops.KeyChange{Name: k.Name, Expiration: k.Expiration, NeverExpires: k.NeverExpires}
 	allow, deny := k.Allow != nil && k.Allow.CreateBucket, k.Deny != nil && k.Deny.CreateBucket
 	if allow && deny {
@@ -108,7 +109,7 @@ func parseKeyChange(v *control.View, k wire.KeyChange) (ops.KeyChange, error) {
 	return c, nil
 }
 
-func createKey(c call, in wire.KeyChange) (none wire.KeyInfo, _ error) {
+func createKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 	change, err := parseKeyChange(c.s.ops.View(), in)
 	if err != nil {
 		return none, err
@@ -128,7 +129,7 @@ func createKey(c call, in wire.KeyChange) (none wire.KeyInfo, _ error) {
 // rule stay.
 const minSecret = 16
 
-func importKey(c call, in wire.KeyImport) (none wire.KeyInfo, _ error) {
+func importKey(c call, in adminv2.KeyImport) (none adminv2.KeyInfo, _ error) {
 	if len(in.SecretAccessKey) < minSecret {
 		return none, invalid(fmt.Sprintf("a secret key has at least %d characters", minSecret))
 	}
@@ -143,7 +144,7 @@ func importKey(c call, in wire.KeyImport) (none wire.KeyInfo, _ error) {
 	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), false), nil
 }
 
-func updateKey(c call, in wire.KeyChange) (none wire.KeyInfo, _ error) {
+func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 	change, err := parseKeyChange(c.s.ops.View(), in)
 	if err != nil {
 		return none, err

@@ -9,17 +9,18 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-func getClusterLayout(c call) (wire.ClusterLayout, error) {
+func getClusterLayout(c call) (adminv2.ClusterLayout, error) {
 	return presentLayout(c), nil
 }
 
 // presentLayout shows the layout in force, what is staged, and how far a
 // change is.
-func presentLayout(c call) wire.ClusterLayout {
+func presentLayout(c call) adminv2.ClusterLayout {
 	v := c.s.ops.View()
 	out := c.s.describeLayout(v.Layout, v.Staged)
 	out.Parameters.Consistency, out.Parameters.Copies = cmp.Or(v.Cluster.Consistency, control.Consistent), v.Copies()
@@ -28,19 +29,19 @@ func presentLayout(c call) wire.ClusterLayout {
 }
 
 // describeLayout writes a layout with the roles that nodes have without being given one.
-func (s *Server) describeLayout(l *control.Layout, staged *control.StagedLayout) wire.ClusterLayout {
+func (s *Server) describeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.ClusterLayout {
 	out := wire.DescribeLayout(l, staged)
 	for _, n := range s.ops.Nodes() {
 		role := wire.DescribeNode(n, s.ops.Now()).Role
-		if role != nil && !slices.ContainsFunc(out.Roles, func(r wire.LayoutRole) bool { return r.ID == role.ID }) {
-			out.Roles = append(out.Roles, wire.LayoutRole{AssignedRole: *role})
+		if role != nil && !slices.ContainsFunc(out.Roles, func(r adminv2.LayoutRole) bool { return r.ID == role.ID }) {
+			out.Roles = append(out.Roles, adminv2.LayoutRole{AssignedRole: *role})
 		}
 	}
 	wire.SortRoles(out.Roles)
 	return out
 }
 
-func updateClusterLayout(c call, in wire.LayoutUpdate) (none wire.ClusterLayout, _ error) {
+func updateClusterLayout(c call, in adminv2.LayoutUpdate) (none adminv2.ClusterLayout, _ error) {
 	if err := tooMany(len(in.Roles)); err != nil {
 		return none, err
 	}
@@ -52,7 +53,7 @@ func updateClusterLayout(c call, in wire.LayoutUpdate) (none wire.ClusterLayout,
 		}
 		changes = append(changes, change)
 	}
-	p := cmp.Or(in.Parameters, &wire.LayoutParameters{})
+	p := cmp.Or(in.Parameters, &adminv2.LayoutParameters{})
 	staged := ops.Parameters{Partitions: p.Partitions, Copies: p.Copies}
 	if p.ZoneRedundancy != nil {
 		staged.ZoneRedundancy = new(int(*p.ZoneRedundancy))
@@ -80,7 +81,7 @@ func updateClusterLayout(c call, in wire.LayoutUpdate) (none wire.ClusterLayout,
 }
 
 // parseRole knows nodes by any id that is as long as it should be: they may come later.
-func parseRole(r wire.RoleChange) (none ops.StagedRole, _ error) {
+func parseRole(r adminv2.RoleChange) (none ops.StagedRole, _ error) {
 	id := strings.ToLower(r.ID)
 	if node, err := object.ParseNodeID(id); err == nil {
 		id = node.Long()
@@ -96,23 +97,23 @@ func parseRole(r wire.RoleChange) (none ops.StagedRole, _ error) {
 	return ops.StagedRole{ID: id, Service: r.Service, Zone: *r.Zone, CapacityBytes: r.Capacity, Tags: r.Tags}, nil
 }
 
-func previewClusterLayoutChanges(c call, _ nothing) (wire.LayoutPreview, error) {
+func previewClusterLayoutChanges(c call, _ nothing) (adminv2.LayoutPreview, error) {
 	mbit, err := strconv.ParseFloat(cmp.Or(c.Query(atMbit.Name), "0"), 64)
 	if err != nil || !(mbit >= 0 && mbit < 1e9) {
-		return wire.LayoutPreview{}, invalid("mbit has to be a number of Mbit/s")
+		return adminv2.LayoutPreview{}, invalid("mbit has to be a number of Mbit/s")
 	}
 	p, err := c.s.ops.Preview(c.ctx, int64(mbit*1e6/8))
 	if err != nil {
 		if e := classify(err); e.status < 500 || e.code == "NotImplemented" {
-			return wire.LayoutPreview{Error: e.msg}, nil // that is what a preview is for
+			return adminv2.LayoutPreview{Error: e.msg}, nil // that is what a preview is for
 		}
-		return wire.LayoutPreview{}, err
+		return adminv2.LayoutPreview{}, err
 	}
 	next := c.s.describeLayout(&p.Layout, nil)
-	return wire.LayoutPreview{Message: p.Message, NewLayout: &next, Statistics: c.s.describeComputation(&p), Moves: wire.DescribeMoves(p.Moves), Services: wire.DescribeSpace(p.Space), Outlook: wire.DescribeOutlook(&p.Outlook)}, nil
+	return adminv2.LayoutPreview{Message: p.Message, NewLayout: &next, Statistics: c.s.describeComputation(&p), Moves: wire.DescribeMoves(p.Moves), Services: wire.DescribeSpace(p.Space), Outlook: wire.DescribeOutlook(&p.Outlook)}, nil
 }
 
-func applyClusterLayout(c call, in wire.AtVersion) (none wire.AppliedLayout, _ error) {
+func applyClusterLayout(c call, in adminv2.AtVersion) (none adminv2.AppliedLayout, _ error) {
 	version, err := versionOf(in, "give the version that applying leads to: the current one plus one")
 	if err != nil {
 		return none, err
@@ -122,14 +123,14 @@ func applyClusterLayout(c call, in wire.AtVersion) (none wire.AppliedLayout, _ e
 		return none, err
 	}
 	c.applied(receipt)
-	return wire.AppliedLayout{Message: wire.NonNil(p.Message), Layout: presentLayout(c), Statistics: c.s.describeComputation(&p)}, nil
+	return adminv2.AppliedLayout{Message: wire.NonNil(p.Message), Layout: presentLayout(c), Statistics: c.s.describeComputation(&p)}, nil
 }
 
-func (s *Server) describeComputation(p *ops.LayoutPlan) *wire.LayoutStatistics {
+func (s *Server) describeComputation(p *ops.LayoutPlan) *adminv2.LayoutStatistics {
 	return wire.DescribeComputation(p, p.Layout.Blocks.Copies())
 }
 
-func revertClusterLayout(c call, _ nothing) (none wire.ClusterLayout, _ error) {
+func revertClusterLayout(c call, _ nothing) (none adminv2.ClusterLayout, _ error) {
 	receipt, err := c.s.ops.Revert(c.ctx)
 	if err != nil {
 		return none, err

@@ -1,8 +1,11 @@
 package httpapi
 
-import "hangar.example/hangar.git/services/admin/internal/wire"
+import (
+	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
 
-func setZoneLimit(c call, in wire.ZoneLimit) (none wire.ZoneLimits, _ error) {
+func setZoneLimit(c call, in adminv2.ZoneLimit) (none adminv2.ZoneLimits, _ error) {
 	if in.Zone == "" {
 		return none, invalid("give a zone")
 	}
@@ -11,5 +14,5 @@ func setZoneLimit(c call, in wire.ZoneLimit) (none wire.ZoneLimits, _ error) {
 		return none, err
 	}
 	c.applied(receipt)
-	return wire.ZoneLimits{ZoneLimits: wire.DescribeLimits(c.s.ops.View().Lines)}, nil
+	return adminv2.ZoneLimits{ZoneLimits: wire.DescribeLimits(c.s.ops.View().Lines)}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -73,8 +74,8 @@ func pageOfBuckets(c call, all []*control.Bucket) ([]*control.Bucket, error) {
 	return page(c, all, func(b *control.Bucket) string { return b.ID.Long() })
 }
 
-func listKeysInfo(c call) ([]wire.KeyInfo, error) {
-	v, now, out := c.s.ops.View(), c.s.ops.Now(), []wire.KeyInfo{}
+func listKeysInfo(c call) ([]adminv2.KeyInfo, error) {
+	v, now, out := c.s.ops.View(), c.s.ops.Now(), []adminv2.KeyInfo{}
 	keys, some, err := named(c, v.Key)
 	if !some {
 		keys, err = page(c, v.Keys(), keyID)
@@ -85,7 +86,7 @@ func listKeysInfo(c call) ([]wire.KeyInfo, error) {
 	return out, err
 }
 
-func listBucketsInfo(c call) ([]wire.BucketInfo, error) {
+func listBucketsInfo(c call) ([]adminv2.BucketInfo, error) {
 	v := c.s.ops.View()
 	buckets, some, err := named(c, func(id string) *control.Bucket {
 		if b, err := parseBucket(id); err == nil {
@@ -99,22 +100,22 @@ func listBucketsInfo(c call) ([]wire.BucketInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := make([]wire.BucketInfo, len(buckets))
+	out := make([]adminv2.BucketInfo, len(buckets))
 	const beside = 16
 	counting, ctx := errgroup.WithContext(c.ctx)
 	counting.SetLimit(beside)
 	for i, b := range buckets {
 		counting.Go(func() error {
 			out[i] = wire.DescribeBucket(v, b)
-			return c.s.count(ctx, &out[i])
+			return c.s.count(ctx, b.ID, &out[i])
 		})
 	}
 	return out, counting.Wait()
 }
 
 // count fills in what the metadata service counts.
-func (s *Server) count(ctx context.Context, info *wire.BucketInfo) error {
-	u, err := s.ops.Usage(ctx, object.BucketID(info.ID))
+func (s *Server) count(ctx context.Context, id object.BucketID, info *adminv2.BucketInfo) error {
+	u, err := s.ops.Usage(ctx, id)
 	if err != nil {
 		return err
 	}

@@ -3,33 +3,34 @@ package httpapi
 import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // inviteMachine is for who may do everything, as the machine may that comes.
-func inviteMachine(c call, in wire.Invite) (wire.Invitation, error) {
+func inviteMachine(c call, in adminv2.Invite) (adminv2.Invitation, error) {
 	if c.token != nil && !c.token.Allows("*") {
-		return wire.Invitation{}, accessDenied
+		return adminv2.Invitation{}, accessDenied
 	}
 	line, err := c.s.ops.Invite(c.ctx, in.Addresses)
-	return wire.Invitation{Line: line}, err
+	return adminv2.Invitation{Line: line}, err
 }
 
-func listMachines(c call) (wire.Machines, error) {
+func listMachines(c call) (adminv2.Machines, error) {
 	all, err := c.s.ops.Machines(c.ctx, c.Query(ofMachine.Name))
 	if err != nil {
-		return wire.Machines{}, err
+		return adminv2.Machines{}, err
 	}
-	out := wire.Machines{Machines: make([]wire.Machine, 0, len(all))}
+	out := adminv2.Machines{Machines: make([]adminv2.Machine, 0, len(all))}
 	for _, m := range all {
 		out.Machines = append(out.Machines, wire.DescribeMachine(m))
 	}
 	return out, nil
 }
 
-func removeMachine(c call, in wire.MachineRemoval) (wire.RemovedMachine, error) {
+func removeMachine(c call, in adminv2.MachineRemoval) (adminv2.RemovedMachine, error) {
 	out, err := c.s.ops.RemoveMachine(c.ctx, ops.Removal{Machine: in.Machine, Lost: in.Lost, GiveUp: in.GiveUp})
 	if err != nil {
-		return wire.RemovedMachine{}, err
+		return adminv2.RemovedMachine{}, err
 	}
-	return wire.RemovedMachine{Machine: wire.DescribeMachine(out.Machine), Unheard: wire.NonNil(out.Unheard)}, nil
+	return adminv2.RemovedMachine{Machine: wire.DescribeMachine(out.Machine), Unheard: wire.NonNil(out.Unheard)}, nil
 }

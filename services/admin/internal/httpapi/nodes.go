@@ -10,25 +10,20 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// answers is what several nodes answered, by node id.
-type answers[T any] struct {
-	Success map[string]T      `json:"success"`
-	Error   map[string]string `json:"error"`
-}
-
 // ask puts a question to the nodes that the request names. What several of one process
 // answer to one for self is one answer, that of this node.
-func ask[T any](c call, services []string, timeout time.Duration, do func(context.Context, nodeapi.Remote) (T, error)) (answers[T], error) {
+func ask[T any](c call, services []string, timeout time.Duration, do func(context.Context, nodeapi.Remote) (T, error)) (adminv2.PerNode[T], error) {
 	got, err := ops.Ask(c.ctx, c.s.ops, ops.Question{Nodes: c.Query("node"), Services: services, Timeout: timeout}, do)
 	if err != nil {
-		return answers[T]{}, err
+		return adminv2.PerNode[T]{}, err
 	}
-	out := answers[T]{Success: map[string]T{}, Error: map[string]string{}}
+	out := adminv2.PerNode[T]{Success: map[string]T{}, Error: map[string]string{}}
 	name := func(id object.NodeID) string {
 		if c.Query("node") == ops.ThisNode && !got.Elsewhere {
 			return c.s.ops.Self().Long()
@@ -71,12 +66,12 @@ var features = []string{"k2v", "metrics", "telemetry-otlp"}
 var engines = map[string]string{ops.ServiceMeta: "badger", ops.ServiceBlocks: "badger"}
 
 // look describes the nodes that the request names from what they announce.
-func look[T any](c call, describe func(ops.Node) T) (answers[T], error) {
+func look[T any](c call, describe func(ops.Node) T) (adminv2.PerNode[T], error) {
 	nodes, err := c.s.ops.Select(ops.Question{Nodes: c.Query("node"), Services: ops.EveryService})
 	if err != nil {
-		return answers[T]{}, err
+		return adminv2.PerNode[T]{}, err
 	}
-	out := answers[T]{Success: map[string]T{}, Error: map[string]string{}}
+	out := adminv2.PerNode[T]{Success: map[string]T{}, Error: map[string]string{}}
 	for _, n := range nodes {
 		switch {
 		case n.Up:
@@ -90,13 +85,13 @@ func look[T any](c call, describe func(ops.Node) T) (answers[T], error) {
 	return out, nil
 }
 
-func getNodeInfo(c call) (answers[wire.NodeInfo], error) {
+func getNodeInfo(c call) (adminv2.PerNode[adminv2.NodeInfo], error) {
 	v := c.s.ops.View()
-	return look(c, func(n ops.Node) wire.NodeInfo {
+	return look(c, func(n ops.Node) adminv2.NodeInfo {
 		s := c.s.describe(n, v)
-		info := wire.NodeInfo{
-			NodeID: wire.NodeID(n.ID), GarageVersion: wire.GarageVersion(n.Version), Version: n.Version, GarageFeatures: features, RustVersion: "-", DBEngine: "none", Service: n.Service, Zone: n.Zone,
-			ConnectionParameters: wire.ConnectionParameters{Region: v.Cluster.Region, S3Endpoint: c.s.publicS3, PathStyle: c.s.publicS3 != ""},
+		info := adminv2.NodeInfo{
+			NodeID: adminv2.Node(n.ID), GarageVersion: wire.GarageVersion(n.Version), Version: n.Version, GarageFeatures: features, RustVersion: "-", DBEngine: "none", Service: n.Service, Zone: n.Zone,
+			ConnectionParameters: adminv2.ConnectionParameters{Region: v.Cluster.Region, S3Endpoint: c.s.publicS3, PathStyle: c.s.publicS3 != ""},
 			Addr:                 s.Addr, IsUp: s.IsUp, Role: s.Role, Draining: s.Draining, DataPartition: s.DataPartition, MetadataPartition: s.MetadataPartition,
 		}
 		if n.Hostname != "" {
@@ -112,8 +107,8 @@ func getNodeInfo(c call) (answers[wire.NodeInfo], error) {
 	})
 }
 
-func getNodeStatistics(c call) (answers[wire.NodeStatistics], error) {
-	out, err := look(c, func(n ops.Node) wire.NodeStatistics {
+func getNodeStatistics(c call) (adminv2.PerNode[adminv2.NodeStatistics], error) {
+	out, err := look(c, func(n ops.Node) adminv2.NodeStatistics {
 		var b strings.Builder
 		fmt.Fprintf(&b, "Hangar %s, service %s, zone %s\n", n.Version, n.Service, n.Zone)
 		if !n.Started.IsZero() {
@@ -122,7 +117,7 @@ func getNodeStatistics(c call) (answers[wire.NodeStatistics], error) {
 		if n.TotalBytes > 0 {
 			fmt.Fprintf(&b, "Disk: %s of %s free\n", wire.Size(n.AvailableBytes), wire.Size(n.TotalBytes))
 		}
-		return wire.NodeStatistics{Freeform: b.String(), Directories: n.Directories}
+		return adminv2.NodeStatistics{Freeform: b.String(), Directories: n.Directories}
 	})
 	if err != nil {
 		return out, err
@@ -136,7 +131,7 @@ func getNodeStatistics(c call) (answers[wire.NodeStatistics], error) {
 		if !ok {
 			continue
 		}
-		s.Add(what.figures, c.s.ops.Now())
+		wire.AddStatistics(&s, what.figures, c.s.ops.Now())
 		if what.uncounted != nil {
 			s.Freeform += "What it holds could not be asked: " + c.s.explain(c.ctx, what.node, what.uncounted) + "\n"
 		}
@@ -178,7 +173,7 @@ func tell(ctx context.Context, r nodeapi.Remote) (f figures, err error) {
 	return f, nil
 }
 
-func addWorkers(s *wire.NodeStatistics, list []nodeapi.Worker, now time.Time) {
+func addWorkers(s *adminv2.NodeStatistics, list []nodeapi.Worker, now time.Time) {
 	var b strings.Builder
 	for _, w := range list {
 		s.Workers = append(s.Workers, wire.DescribeWorker(w, now))
@@ -206,11 +201,11 @@ func tooMany(n int) error {
 
 // connectClusterNodes takes "id" or "id@address". Nodes find each other through
 // the message broker; all there is to do is to look.
-func connectClusterNodes(c call, in []string) ([]wire.Connected, error) {
+func connectClusterNodes(c call, in []string) ([]adminv2.Connected, error) {
 	if err := tooMany(len(in)); err != nil {
 		return nil, err
 	}
-	out := make([]wire.Connected, 0, len(in))
+	out := make([]adminv2.Connected, 0, len(in))
 	for _, name := range in {
 		id, _, _ := strings.Cut(name, "@")
 		why := ""
@@ -219,7 +214,7 @@ func connectClusterNodes(c call, in []string) ([]wire.Connected, error) {
 		} else if !slices.ContainsFunc(c.s.ops.Nodes(), func(n ops.Node) bool { return n.ID == parsed && n.Up }) {
 			why = "the node is not heard of; it joins by itself once it is started with the address of this cluster's NATS server"
 		}
-		answer := wire.Connected{Success: why == ""}
+		answer := adminv2.Connected{Success: why == ""}
 		if why != "" {
 			answer.Error = &why
 		}
@@ -228,15 +223,15 @@ func connectClusterNodes(c call, in []string) ([]wire.Connected, error) {
 	return out, nil
 }
 
-func createMetadataSnapshot(c call, _ nothing) (answers[*nothing], error) {
+func createMetadataSnapshot(c call, _ nothing) (adminv2.PerNode[*nothing], error) {
 	return ask(c, ops.WithWorkers, ops.SlowAnswer, func(ctx context.Context, r nodeapi.Remote) (*nothing, error) {
 		return nil, r.Snapshot(ctx)
 	})
 }
 
-func launchRepairOperation(c call, in wire.RepairOrder) (answers[*nothing], error) {
+func launchRepairOperation(c call, in adminv2.RepairOrder) (adminv2.PerNode[*nothing], error) {
 	if in.RepairType == nil {
-		return answers[*nothing]{}, invalid("give a repairType")
+		return adminv2.PerNode[*nothing]{}, invalid("give a repairType")
 	}
 	if in.RepairType.Kind == nodeapi.RepairAliases && c.Query("node") == ops.AllNodes {
 		// Aliases are control state: one node repairs them for all.

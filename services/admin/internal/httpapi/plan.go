@@ -1,11 +1,11 @@
 package httpapi
 
 import (
-	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/plan"
 )
 
-func planCluster(_ call, in wire.PlannedCluster) (plan.Summary, error) {
+func planCluster(_ call, in adminv2.PlannedCluster) (plan.Summary, error) {
 	c := in.Cluster()
 	f, err := plan.Make(c)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // How long the old secret of a renewed key stays valid: unless something else is asked for,
@@ -13,7 +14,7 @@ const (
 	mostKeep  = 366 * 24 * time.Hour
 )
 
-func renewKey(c call, in wire.KeyRenewal) (none wire.KeyInfo, _ error) {
+func renewKey(c call, in adminv2.KeyRenewal) (none adminv2.KeyInfo, _ error) {
 	keep := usualKeep
 	if s := in.KeepSeconds; s != nil {
 		if *s < 0 || *s > int64(mostKeep/time.Second) {
@@ -29,7 +30,7 @@ func renewKey(c call, in wire.KeyRenewal) (none wire.KeyInfo, _ error) {
 	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), true), nil
 }
 
-func endOldSecret(c call, _ nothing) (none wire.KeyInfo, _ error) {
+func endOldSecret(c call, _ nothing) (none adminv2.KeyInfo, _ error) {
 	k, receipt, err := c.s.ops.EndOldSecret(c.ctx, c.Query("id"))
 	if err != nil {
 		return none, err

@@ -9,7 +9,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"hangar.example/hangar.git/services/admin/internal/openapi"
-	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -164,21 +164,21 @@ func Document() ([]byte, error) {
 		Title: "Hangar Admin API", Version: "v2.5.0",
 		Description: "Compatible with version 2 of Garage's Admin API; docs/admin-api.md names the differences.",
 		Operations:  all,
-		Problem:     reflect.TypeFor[wire.ErrorBody](),
+		Problem:     reflect.TypeFor[adminv2.ErrorBody](),
 		Schemas: map[reflect.Type]*jsonschema.Schema{
-			reflect.TypeFor[object.BucketID]():     id,
-			reflect.TypeFor[object.NodeID]():       id,
-			reflect.TypeFor[wire.BucketID]():       long,
-			reflect.TypeFor[wire.NodeID]():         long,
-			reflect.TypeFor[json.RawMessage]():     {Type: "object"},
-			reflect.TypeFor[policy.Document]():     {Type: "object"},
-			reflect.TypeFor[[]byte]():              {Type: "string", ContentEncoding: "base64"},
-			reflect.TypeFor[object.Hash]():         id,
-			reflect.TypeFor[wire.ZoneRedundancy](): wire.ZoneRedundancySchema,
-			reflect.TypeFor[wire.WorkerState]():    wire.WorkerStateSchema,
-			reflect.TypeFor[allowance.Clock]():     wire.ClockSchema,
-			reflect.TypeFor[wire.RepairType]():     wire.RepairTypeSchema,
-			reflect.TypeFor[wire.SettingsUpdate](): wire.SettingsUpdateSchema,
+			reflect.TypeFor[object.BucketID]():        id,
+			reflect.TypeFor[object.NodeID]():          id,
+			reflect.TypeFor[adminv2.BucketID]():       long,
+			reflect.TypeFor[adminv2.NodeID]():         long,
+			reflect.TypeFor[json.RawMessage]():        {Type: "object"},
+			reflect.TypeFor[policy.Document]():        {Type: "object"},
+			reflect.TypeFor[[]byte]():                 {Type: "string", ContentEncoding: "base64"},
+			reflect.TypeFor[object.Hash]():            id,
+			reflect.TypeFor[adminv2.ZoneRedundancy](): adminv2.ZoneRedundancySchema,
+			reflect.TypeFor[adminv2.WorkerState]():    adminv2.WorkerStateSchema,
+			reflect.TypeFor[allowance.Clock]():        adminv2.ClockSchema,
+			reflect.TypeFor[adminv2.RepairType]():     adminv2.RepairTypeSchema,
+			reflect.TypeFor[adminv2.SettingsUpdate](): adminv2.SettingsUpdateSchema,
 		},
 	}.Document()
 }

@@ -48,7 +48,7 @@ func lifecycleFrom(sent []any, there setting.Lifecycle) (c setting.Change, err e
 }
 
 // firstNames are the fields that answers have a second time, by the names of the first
-// release: see wire.FirstNames.
+// release: see adminv2.FirstNames.
 var firstNames = map[string]string{"id": "ID", "status": "Status", "filter": "Filter", "abortIncompleteMultipartUpload": "AbortIncompleteMultipartUpload"}
 
 // copiesIn takes the second copies of fields out of a rule. What is there by its first name

@@ -6,6 +6,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -13,7 +14,7 @@ import (
 var scopeWords = []string{"*", scopeMetrics, "Health", "CheckDomain"}
 
 // parseTokenChange knows the operations that a scope may name.
-func parseTokenChange(c call, t wire.TokenChange) (change ops.TokenChange, _ error) {
+func parseTokenChange(c call, t adminv2.TokenChange) (change ops.TokenChange, _ error) {
 	change = ops.TokenChange{Name: t.Name, Expiration: t.Expiration, NeverExpires: t.NeverExpires, Scope: t.Scope}
 	if t.Scope == nil {
 		return change, nil
@@ -28,12 +29,12 @@ func parseTokenChange(c call, t wire.TokenChange) (change ops.TokenChange, _ err
 
 // The tokens of the configuration.
 var (
-	configuredAdmin   = wire.TokenInfo{Name: "admin token (from the configuration)", Scope: []string{"*"}}
-	configuredMetrics = wire.TokenInfo{Name: "metrics token (from the configuration)", Scope: []string{scopeMetrics}}
+	configuredAdmin   = adminv2.TokenInfo{Name: "admin token (from the configuration)", Scope: []string{"*"}}
+	configuredMetrics = adminv2.TokenInfo{Name: "metrics token (from the configuration)", Scope: []string{scopeMetrics}}
 )
 
-func listAdminTokens(c call) ([]wire.TokenInfo, error) {
-	out := []wire.TokenInfo{configuredAdmin}
+func listAdminTokens(c call) ([]adminv2.TokenInfo, error) {
+	out := []adminv2.TokenInfo{configuredAdmin}
 	if c.s.metricsToken != nil {
 		out = append(out, configuredMetrics)
 	}
@@ -43,7 +44,7 @@ func listAdminTokens(c call) ([]wire.TokenInfo, error) {
 	return out, nil
 }
 
-func getAdminTokenInfo(c call) (info wire.TokenInfo, err error) {
+func getAdminTokenInfo(c call) (info adminv2.TokenInfo, err error) {
 	by, value, err := one(c, "id", "search")
 	if err != nil {
 		return info, err
@@ -78,14 +79,14 @@ func findToken(v *control.View, pattern string) (found *control.Token, err error
 	return found, nil
 }
 
-func getCurrentAdminTokenInfo(c call) (wire.TokenInfo, error) {
+func getCurrentAdminTokenInfo(c call) (adminv2.TokenInfo, error) {
 	if c.token == nil {
 		return configuredAdmin, nil
 	}
 	return wire.DescribeToken(c.token, c.s.ops.Now()), nil
 }
 
-func createAdminToken(c call, in wire.TokenChange) (made wire.NewToken, err error) {
+func createAdminToken(c call, in adminv2.TokenChange) (made adminv2.NewToken, err error) {
 	change, err := parseTokenChange(c, in)
 	if err != nil {
 		return made, err
@@ -95,10 +96,10 @@ func createAdminToken(c call, in wire.TokenChange) (made wire.NewToken, err erro
 		return made, err
 	}
 	c.applied(receipt)
-	return wire.NewToken{TokenInfo: wire.DescribeToken(t, c.s.ops.Now()), SecretToken: secret}, nil
+	return adminv2.NewToken{TokenInfo: wire.DescribeToken(t, c.s.ops.Now()), SecretToken: secret}, nil
 }
 
-func updateAdminToken(c call, in wire.TokenChange) (info wire.TokenInfo, err error) {
+func updateAdminToken(c call, in adminv2.TokenChange) (info adminv2.TokenInfo, err error) {
 	change, err := parseTokenChange(c, in)
 	if err != nil {
 		return info, err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
@@ -30,12 +30,12 @@ type shape struct {
 func shapeOf(path string, in, answer reflect.Type) shape {
 	_, garages := garageAnswers()[path]
 	// A token without a scope may do everything, and for ever without an end.
-	return shape{in, answer, !garages || in == reflect.TypeFor[wire.TokenChange]()}
+	return shape{in, answer, !garages || in == reflect.TypeFor[adminv2.TokenChange]()}
 }
 
 // sentBack are the types that answers have in the place of those of requests.
 var sentBack = map[reflect.Type]reflect.Type{
-	reflect.TypeFor[wire.RoleChange](): reflect.TypeFor[wire.LayoutRole](),
+	reflect.TypeFor[adminv2.RoleChange](): reflect.TypeFor[adminv2.LayoutRole](),
 }
 
 // understood refuses a body with a field whose meaning would be lost: any that is not known

@@ -6,7 +6,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/openapi"
-	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // older is an operation under /v1/, which Garage 2 still serves by those of version 2.
@@ -42,9 +42,9 @@ var version1 = []older{
 }
 
 // aliasOf is the body that version 2 has for what version 1 says in the query.
-func aliasOf(c call) wire.AliasChange {
+func aliasOf(c call) adminv2.AliasChange {
 	name := c.Query("alias")
-	a := wire.AliasChange{BucketID: c.Query("id")}
+	a := adminv2.AliasChange{BucketID: c.Query("id")}
 	if key := c.Query("accessKeyId"); key != "" {
 		a.AccessKeyID, a.LocalAlias = &key, &name
 	} else {
@@ -59,7 +59,7 @@ func (s *Server) routesOfVersion1(all []operation) {
 	for _, o := range all {
 		byName[o.Name] = o
 	}
-	for name, do := range map[string]func(call, wire.AliasChange) (wire.BucketInfo, error){"AddBucketAlias": addBucketAlias, "RemoveBucketAlias": removeBucketAlias} {
+	for name, do := range map[string]func(call, adminv2.AliasChange) (adminv2.BucketInfo, error){"AddBucketAlias": addBucketAlias, "RemoveBucketAlias": removeBucketAlias} {
 		o := byName[name]
 		o.Parameters = []openapi.Parameter{{Name: "id", Required: true}, {Name: "alias", Required: true}, {Name: "accessKeyId"}}
 		o.serve = func(c call) (any, error) { return do(c, aliasOf(c)) }

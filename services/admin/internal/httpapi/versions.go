@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"hangar.example/hangar.git/services/admin/internal/wire"
-	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-func listDeletedObjects(c call) (out wire.DeletedObjects, err error) {
+func listDeletedObjects(c call) (out adminv2.DeletedObjects, err error) {
 	id, err := parseBucket(c.Query("bucketId"))
 	if err != nil {
 		return out, err
@@ -16,7 +16,7 @@ func listDeletedObjects(c call) (out wire.DeletedObjects, err error) {
 	return wire.DescribeDeleted(found, next), err
 }
 
-func listObjectVersions(c call) (out wire.Versions, err error) {
+func listObjectVersions(c call) (out adminv2.Versions, err error) {
 	id, err := parseBucket(c.Query("bucketId"))
 	if err != nil {
 		return out, err
@@ -28,10 +28,14 @@ func listObjectVersions(c call) (out wire.Versions, err error) {
 // mostRestored is how many objects one request may bring back.
 const mostRestored = 1000
 
-func restoreObjects(c call, in wire.Restoration) (out wire.Restored, err error) {
+func restoreObjects(c call, in adminv2.Restoration) (out adminv2.Restored, err error) {
 	if len(in.Keys) == 0 || len(in.Keys) > mostRestored {
 		return out, invalid(fmt.Sprintf("give 1 to %d keys", mostRestored))
 	}
-	restored, err := c.s.ops.RestoreObjects(c.ctx, object.BucketID(in.BucketID), in.Keys)
-	return wire.Restored{Keys: append([]string{}, restored...)}, err
+	id, err := parseBucket(string(in.BucketID))
+	if err != nil {
+		return out, err
+	}
+	restored, err := c.s.ops.RestoreObjects(c.ctx, id, in.Keys)
+	return adminv2.Restored{Keys: append([]string{}, restored...)}, err
 }

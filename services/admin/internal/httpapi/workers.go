@@ -6,24 +6,25 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // leftOut makes the test of what is not asked for.
-func leftOut(f wire.WhichWorkers) func(nodeapi.Worker) bool {
+func leftOut(f adminv2.WhichWorkers) func(nodeapi.Worker) bool {
 	return func(w nodeapi.Worker) bool {
 		return f.BusyOnly && w.State != nodeapi.Busy && w.State != nodeapi.Throttled || f.ErrorOnly && w.Errors == 0
 	}
 }
 
-func listWorkers(c call, in wire.WhichWorkers) (answers[[]wire.WorkerInfo], error) {
-	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) ([]wire.WorkerInfo, error) {
+func listWorkers(c call, in adminv2.WhichWorkers) (adminv2.PerNode[[]adminv2.WorkerInfo], error) {
+	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) ([]adminv2.WorkerInfo, error) {
 		list, err := r.Workers(ctx)
 		if err != nil {
 			return nil, err
 		}
-		out := []wire.WorkerInfo{}
+		out := []adminv2.WorkerInfo{}
 		for _, w := range slices.DeleteFunc(list, leftOut(in)) {
 			out = append(out, wire.DescribeWorker(w, c.s.ops.Now()))
 		}
@@ -31,11 +32,11 @@ func listWorkers(c call, in wire.WhichWorkers) (answers[[]wire.WorkerInfo], erro
 	})
 }
 
-func getWorkerInfo(c call, in wire.WhichWorker) (answers[wire.WorkerInfo], error) {
+func getWorkerInfo(c call, in adminv2.WhichWorker) (adminv2.PerNode[adminv2.WorkerInfo], error) {
 	if in.ID == nil {
-		return answers[wire.WorkerInfo]{}, invalid("give the id of a worker")
+		return adminv2.PerNode[adminv2.WorkerInfo]{}, invalid("give the id of a worker")
 	}
-	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (info wire.WorkerInfo, err error) {
+	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (info adminv2.WorkerInfo, err error) {
 		list, err := r.Workers(ctx)
 		if err != nil {
 			return info, err
@@ -66,7 +67,7 @@ func absence(c call) fault.Kind {
 
 // getWorkerVariable leaves out nodes that do not have the variable when it is for those of
 // several services.
-func getWorkerVariable(c call, in wire.WhichVariable) (answers[map[string]string], error) {
+func getWorkerVariable(c call, in adminv2.WhichVariable) (adminv2.PerNode[map[string]string], error) {
 	missing := absence(c)
 	return ask(c, ops.WithWorkers, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (map[string]string, error) {
 		all, err := r.Variables(ctx)
@@ -82,12 +83,12 @@ func getWorkerVariable(c call, in wire.WhichVariable) (answers[map[string]string
 }
 
 // setWorkerVariable likewise.
-func setWorkerVariable(c call, in wire.VariableChange) (answers[wire.Variable], error) {
+func setWorkerVariable(c call, in adminv2.VariableChange) (adminv2.PerNode[adminv2.Variable], error) {
 	if in.Variable == nil || in.Value == nil {
-		return answers[wire.Variable]{}, invalid("give the variable and its value")
+		return adminv2.PerNode[adminv2.Variable]{}, invalid("give the variable and its value")
 	}
-	set, all := wire.Variable{Variable: *in.Variable, Value: *in.Value}, severalServices(c)
-	return ask(c, ops.WithWorkers, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (wire.Variable, error) {
+	set, all := adminv2.Variable{Variable: *in.Variable, Value: *in.Value}, severalServices(c)
+	return ask(c, ops.WithWorkers, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (adminv2.Variable, error) {
 		err := r.SetVariable(ctx, set.Variable, set.Value)
 		if all && fault.Is(err, fault.NotFound) {
 			err = fault.New(fault.NotImplemented, "the node has no variable %q", set.Variable)

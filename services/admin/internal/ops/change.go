@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -98,49 +99,33 @@ func (o *Ops) SetConsistency(ctx context.Context, mode control.Consistency) (Rec
 	return o.done(ctx, rev, err)
 }
 
-// Duty is what a storage node is needed for.
-type Duty string
-
-// The duties of a storage node.
-const (
-	// DutyNone: it holds nothing that is needed and may be switched off.
-	DutyNone Duty = "none"
-	// DutyServing: it is a member of the layout.
-	DutyServing Duty = "serving"
-	// DutyJoining: it has a role and takes its data over.
-	DutyJoining Duty = "joining"
-	// DutyLeaving: it must stay until what it holds is elsewhere and the others
-	// know.
-	DutyLeaving Duty = "leaving"
-)
-
 // Duty returns what a storage node is needed for at present.
-func (o *Ops) Duty(service string, n object.NodeID) Duty {
+func (o *Ops) Duty(service string, n object.NodeID) adminv2.Duty {
 	l := o.View().Layout
 	if l == nil {
-		return DutyNone
+		return adminv2.DutyNone
 	}
 	ring := l.Ring(service)
 	before := holds(ring.Assign, ring.Nodes, n)
 	if !ring.Joint() {
 		switch {
 		case before:
-			return DutyServing
+			return adminv2.DutyServing
 		case ring.Epoch > 1 && (o.driver == nil || o.driver.Settled(service) != ring.Epoch):
-			return DutyLeaving // cannot be told apart from one that never was there
+			return adminv2.DutyLeaving // cannot be told apart from one that never was there
 		}
-		return DutyNone
+		return adminv2.DutyNone
 	}
 	after := holds(ring.Next, ring.Nodes, n)
 	switch {
 	case before && after:
-		return DutyServing
+		return adminv2.DutyServing
 	case before:
-		return DutyLeaving
+		return adminv2.DutyLeaving
 	case after:
-		return DutyJoining
+		return adminv2.DutyJoining
 	}
-	return DutyNone
+	return adminv2.DutyNone
 }
 
 // holds reports whether n is in any of the sets.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -94,7 +95,7 @@ func (o *Ops) use(m Machine) MachineUse {
 	u := MachineUse{Machine: m, Held: held(o.View().Layout, m.Nodes, o.up())}
 	for _, n := range m.Nodes {
 		for _, s := range control.StorageServices {
-			u.Needed = u.Needed || o.Duty(s, n) != DutyNone
+			u.Needed = u.Needed || o.Duty(s, n) != adminv2.DutyNone
 		}
 	}
 	return u

@@ -1,155 +1,36 @@
 package wire
 
 import (
-	"time"
-
-	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/plan"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// ChangeJSON is an extension: a layout change under way.
-type ChangeJSON struct {
-	Version   uint64    `json:"version"`
-	StartedAt time.Time `json:"startedAt"`
-	// Phase is that of the service that is furthest behind.
-	Phase    coordinator.Phase     `json:"phase"`
-	Skipped  []NodeID              `json:"skippedNodes"`
-	Services []coordinator.Service `json:"services"`
-}
-
-// MoveJSON is what a change of the layout carries between two nodes.
-type MoveJSON struct {
-	Service    string `json:"service"`
-	From       NodeID `json:"from"`
-	To         NodeID `json:"to"`
-	Partitions int    `json:"partitions"`
-	// BytesAtMost is about what the node holds of them; if it is down at most what is on its
-	// disk, or 0.
-	BytesAtMost int64 `json:"bytesAtMost"`
-}
-
 // DescribeMoves writes moves.
-func DescribeMoves(moves []ops.Move) []MoveJSON {
-	out := make([]MoveJSON, 0, len(moves))
+func DescribeMoves(moves []ops.Move) []adminv2.MoveJSON {
+	out := make([]adminv2.MoveJSON, 0, len(moves))
 	for _, m := range moves {
-		out = append(out, MoveJSON{m.Service, NodeID(m.From), NodeID(m.To), m.Partitions, m.Bytes})
+		out = append(out, adminv2.MoveJSON{Service: m.Service, From: adminv2.Node(m.From), To: adminv2.Node(m.To), Partitions: m.Partitions, BytesAtMost: m.Bytes})
 	}
 	return out
 }
 
-// ServiceSpace is what a change of the layout does to a service.
-type ServiceSpace struct {
-	Service         string      `json:"service"`
-	Partitions      int         `json:"partitions"`
-	PartitionsMoved int         `json:"partitionsMoved"`
-	UsableBefore    int64       `json:"usableCapacityBefore"`
-	UsableAfter     int64       `json:"usableCapacityAfter"`
-	ZonesBefore     int         `json:"zonesBefore"`
-	ZonesAfter      int         `json:"zonesAfter"`
-	LeastZones      int         `json:"leastZonesOfAPartition"`
-	Nodes           []NodeSpace `json:"nodes"`
-}
-
-// NodeSpace is what it does to a node.
-type NodeSpace struct {
-	ID          NodeID `json:"id"`
-	Zone        string `json:"zone"`
-	Capacity    int64  `json:"capacity"`
-	Before      int    `json:"partitionsBefore"`
-	After       int    `json:"partitionsAfter"`
-	UsableAfter int64  `json:"usableCapacityAfter"`
-}
-
 // DescribeSpace writes what a change does to the services.
-func DescribeSpace(spaces []ops.Space) []ServiceSpace {
-	out := make([]ServiceSpace, 0, len(spaces))
+func DescribeSpace(spaces []ops.Space) []adminv2.ServiceSpace {
+	out := make([]adminv2.ServiceSpace, 0, len(spaces))
 	for _, s := range spaces {
-		j := ServiceSpace{s.Service, s.Partitions, s.PartitionsMoved, s.UsableBefore, s.UsableAfter, s.ZonesBefore, s.ZonesAfter, s.RedundancyAfter, []NodeSpace{}}
+		j := adminv2.ServiceSpace{Service: s.Service, Partitions: s.Partitions, PartitionsMoved: s.PartitionsMoved, UsableBefore: s.UsableBefore, UsableAfter: s.UsableAfter, ZonesBefore: s.ZonesBefore, ZonesAfter: s.ZonesAfter, LeastZones: s.RedundancyAfter, Nodes: []adminv2.NodeSpace{}}
 		for _, n := range s.Nodes {
-			j.Nodes = append(j.Nodes, NodeSpace{NodeID(n.Node), n.Zone, n.Capacity, n.PartitionsBefore, n.PartitionsAfter, n.UsableAfter})
+			j.Nodes = append(j.Nodes, adminv2.NodeSpace{ID: adminv2.Node(n.Node), Zone: n.Zone, Capacity: n.Capacity, Before: n.PartitionsBefore, After: n.PartitionsAfter, UsableAfter: n.UsableAfter})
 		}
 		out = append(out, j)
 	}
 	return out
 }
 
-// Outlook is what a change of the layout does to what is stored.
-type Outlook struct {
-	Before Safety `json:"before"`
-	After  Safety `json:"after" jsonschema:"while the change is under way, the less of both holds"`
-	// Bytes are about those on all disks, 0 if no node says what it holds.
-	StoredBytesBefore int64 `json:"storedBytesBefore"`
-	StoredBytesAfter  int64 `json:"storedBytesAfter"`
-	CopiedBytes       int64 `json:"copiedBytes" jsonschema:"what travels between nodes"`
-	// Seconds is how long that takes at so many Mbit/s into each node.
-	Seconds int64   `json:"seconds"`
-	Mbit    float64 `json:"mbit"`
-}
-
-// Safety is what the copies of everything are good for.
-type Safety struct {
-	Copies int            `json:"copies"`
-	Away   plan.Tolerance `json:"mayBeAway" jsonschema:"any so many, while everything is read and written"`
-	Lost   plan.Tolerance `json:"mayBeLost" jsonschema:"any so many for good, and nothing with them"`
-}
-
 // DescribeOutlook writes an outlook.
-func DescribeOutlook(o *ops.Outlook) *Outlook {
-	return &Outlook{
-		Before: Safety(o.Before), After: Safety(o.After), StoredBytesBefore: o.StoredBefore, StoredBytesAfter: o.StoredAfter,
+func DescribeOutlook(o *ops.Outlook) *adminv2.Outlook {
+	return &adminv2.Outlook{
+		Before: adminv2.Safety(o.Before), After: adminv2.Safety(o.After), StoredBytesBefore: o.StoredBefore, StoredBytesAfter: o.StoredAfter,
 		CopiedBytes: o.Copied, Seconds: int64(o.Takes.Seconds()), Mbit: float64(o.Bandwidth) * 8 / 1e6,
 	}
-}
-
-// LayoutHistory is the answer of GetClusterLayoutHistory.
-type LayoutHistory struct {
-	CurrentVersion uint64        `json:"currentVersion"`
-	MinAck         uint64        `json:"minAck"`
-	Versions       []PastVersion `json:"versions"`
-	// UpdateTrackers is null unless a change is under way.
-	UpdateTrackers *map[string]UpdateTracker `json:"updateTrackers"`
-}
-
-// UpdateTracker says up to which version of the layout a node has come. Hangar waits for
-// majorities of replicas, so that all nodes are told alike.
-type UpdateTracker struct {
-	// Ack is the version that requests go by, Sync and SyncAck that whose data is in place.
-	Ack     uint64 `json:"ack"`
-	Sync    uint64 `json:"sync"`
-	SyncAck uint64 `json:"syncAck"`
-}
-
-// PastVersion is a version of the layout.
-type PastVersion struct {
-	Version uint64 `json:"version"`
-	// Status is one of Garage's.
-	Status       string `json:"status"`
-	StorageNodes int    `json:"storageNodes"`
-	GatewayNodes int    `json:"gatewayNodes"`
-	// Extensions: when it was applied, what became of it, and its roles.
-	AppliedAt time.Time            `json:"appliedAt"`
-	Outcome   control.LayoutStatus `json:"outcome"`
-	Roles     []AssignedRole       `json:"roles"`
-}
-
-// AtVersion names the version that a change of the layout is about, so that
-// nobody decides on a layout other than the one looked at.
-type AtVersion struct {
-	Version *uint64 `json:"version"`
-}
-
-// SkipOrder is the body of ClusterLayoutSkipDeadNodes.
-type SkipOrder struct {
-	AtVersion
-	// AllowMissingData changes nothing: a change that would leave a partition
-	// without a majority can only be aborted.
-	AllowMissingData bool `json:"allowMissingData,omitempty"`
-}
-
-// SkippedNodes are the nodes that a change goes on without.
-type SkippedNodes struct {
-	AckUpdated  []NodeID `json:"ackUpdated"`
-	SyncUpdated []NodeID `json:"syncUpdated"`
 }

@@ -4,45 +4,11 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
-
-// LayoutStatistics say what a layout makes of the capacity that it was given.
-type LayoutStatistics struct {
-	ReplicationFactor       int             `json:"replicationFactor"`
-	EffectiveZoneRedundancy int             `json:"effectiveZoneRedundancy"`
-	PartitionSize           int64           `json:"partitionSize"`
-	PreviousPartitionSize   *int64          `json:"previousPartitionSize"`
-	LowPartitionSize        bool            `json:"lowPartitionSize"`
-	UsableCapacity          int64           `json:"usableCapacity"`
-	TotalCapacity           int64           `json:"totalCapacity"`
-	EffectiveCapacity       int64           `json:"effectiveCapacity" jsonschema:"what clients can store"`
-	LowUsableCapacity       bool            `json:"lowUsableCapacity"`
-	TotalMovedPartitions    *int            `json:"totalMovedPartitions" jsonschema:"copies of partitions that nodes get"`
-	Zones                   []ZoneStatistic `json:"zones"`
-}
-
-// ZoneStatistic is about the nodes of a zone.
-type ZoneStatistic struct {
-	Name                      string              `json:"name"`
-	Nodes                     []NodeComputedShare `json:"nodes"`
-	TotalReplicatedPartitions int                 `json:"totalReplicatedPartitions"`
-	UniquePartitions          int                 `json:"uniquePartitions"`
-	TotalCapacity             int64               `json:"totalCapacity"`
-	UsableCapacity            int64               `json:"usableCapacity"`
-}
-
-// NodeComputedShare is what a node gets.
-type NodeComputedShare struct {
-	ID               NodeID   `json:"id"`
-	Tags             []string `json:"tags"`
-	StoredPartitions int      `json:"storedPartitions"`
-	NewPartitions    int      `json:"newPartitions"`
-	TotalCapacity    int64    `json:"totalCapacity"`
-	UsableCapacity   int64    `json:"usableCapacity"`
-}
 
 const (
 	// smallPartition is the size in bytes up to which rounding wastes much of a node.
@@ -52,16 +18,16 @@ const (
 )
 
 // DescribeComputation sums up what was computed for the blocks.
-func DescribeComputation(p *ops.LayoutPlan, copies int) *LayoutStatistics {
+func DescribeComputation(p *ops.LayoutPlan, copies int) *adminv2.LayoutStatistics {
 	i := slices.IndexFunc(p.Space, func(s ops.Space) bool { return s.Service == ops.ServiceBlocks })
 	if i < 0 {
 		return nil
 	}
 	space, ring := p.Space[i], &p.Layout.Blocks
 	_, size := ops.PartitionUse(ring, p.Layout.Roles)
-	out := &LayoutStatistics{
+	out := &adminv2.LayoutStatistics{
 		ReplicationFactor: copies, EffectiveZoneRedundancy: space.RedundancyAfter, PartitionSize: size, LowPartitionSize: size < smallPartition,
-		TotalMovedPartitions: new(0), Zones: []ZoneStatistic{},
+		TotalMovedPartitions: new(0), Zones: []adminv2.ZoneStatistic{},
 	}
 	if space.UsableBefore > 0 {
 		out.PreviousPartitionSize = new(space.UsableBefore * int64(space.Parts) / int64(space.Partitions))
@@ -75,10 +41,10 @@ func DescribeComputation(p *ops.LayoutPlan, copies int) *LayoutStatistics {
 			continue
 		}
 		if last := len(out.Zones) - 1; last < 0 || out.Zones[last].Name != n.Zone {
-			out.Zones = append(out.Zones, ZoneStatistic{Name: n.Zone, Nodes: []NodeComputedShare{}})
+			out.Zones = append(out.Zones, adminv2.ZoneStatistic{Name: n.Zone, Nodes: []adminv2.NodeComputedShare{}})
 		}
 		z := &out.Zones[len(out.Zones)-1]
-		share := NodeComputedShare{NodeID(n.Node), NonNil(tags[n.Node]), n.PartitionsAfter, max(0, n.PartitionsAfter-n.PartitionsBefore), n.Capacity, n.UsableAfter}
+		share := adminv2.NodeComputedShare{ID: adminv2.Node(n.Node), Tags: NonNil(tags[n.Node]), StoredPartitions: n.PartitionsAfter, NewPartitions: max(0, n.PartitionsAfter-n.PartitionsBefore), TotalCapacity: n.Capacity, UsableCapacity: n.UsableAfter}
 		z.Nodes = append(z.Nodes, share)
 		z.TotalReplicatedPartitions += share.StoredPartitions
 		z.TotalCapacity += share.TotalCapacity
@@ -94,7 +60,7 @@ func DescribeComputation(p *ops.LayoutPlan, copies int) *LayoutStatistics {
 }
 
 // countUnique counts the partitions of which a zone has any copy.
-func countUnique(zones []ZoneStatistic, ring *layout.Ring, roles []control.Role) {
+func countUnique(zones []adminv2.ZoneStatistic, ring *layout.Ring, roles []control.Role) {
 	zoneOf := map[object.NodeID]string{}
 	for _, r := range roles {
 		zoneOf[r.Node] = r.Zone

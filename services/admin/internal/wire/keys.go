@@ -5,75 +5,16 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// KeyItem is an access key in a list.
-type KeyItem struct {
-	ID         string     `json:"id"`
-	Name       string     `json:"name"`
-	Created    time.Time  `json:"created"`
-	Expiration *time.Time `json:"expiration"`
-	Expired    bool       `json:"expired"`
-}
-
-// KeyPerm are rights of a key that concern no bucket.
-type KeyPerm struct {
-	CreateBucket bool `json:"createBucket"`
-}
-
-// BucketPerm are rights of a key to a bucket.
-type BucketPerm struct {
-	Read  bool `json:"read"`
-	Write bool `json:"write"`
-	Owner bool `json:"owner"`
-}
-
-// KeyInfo describes an access key.
-type KeyInfo struct {
-	AccessKeyID     string          `json:"accessKeyId"`
-	Name            string          `json:"name"`
-	Created         time.Time       `json:"created"`
-	Expiration      *time.Time      `json:"expiration"`
-	Expired         bool            `json:"expired"`
-	SecretAccessKey *string         `json:"secretAccessKey,omitempty"`
-	Permissions     KeyPerm         `json:"permissions"`
-	Buckets         []KeyInfoBucket `json:"buckets"`
-	// PolicyBuckets are an extension.
-	PolicyBuckets []KeyInfoBucket `json:"policyBuckets,omitempty" jsonschema:"buckets to which the key has no rights, but which its policy lets it use, or a part of them"`
-	// Policy is an extension: what the key may do besides, in AWS's policy language.
-	Policy json.RawMessage `json:"policy,omitempty"`
-	// Parent is an extension.
-	Parent string `json:"parent,omitempty" jsonschema:"the access key as which this one acts; its policy says what it may do at most"`
-	// Renewed and OldSecretExpiration are extensions.
-	Renewed             *time.Time `json:"renewed,omitempty" jsonschema:"when the key got its newest secret; missing if that is its first one"`
-	OldSecretExpiration *time.Time `json:"oldSecretExpiration,omitempty" jsonschema:"until when the secret before the newest one is valid too; missing if it is not"`
-}
-
-// KeyRenewal is the body of RenewKey.
-type KeyRenewal struct {
-	KeepSeconds *int64 `json:"keepSeconds,omitempty" jsonschema:"how long the old secret stays valid: a week if this is missing, 0 ends it at once"`
-}
-
-// KeyInfoBucket is a bucket that a key has rights to or a name for.
-type KeyInfoBucket struct {
-	ID            BucketID   `json:"id"`
-	GlobalAliases []string   `json:"globalAliases"`
-	LocalAliases  []string   `json:"localAliases"`
-	Permissions   BucketPerm `json:"permissions"`
-	// Prefixes are an extension: what begins with one of them is what the key's policy is
-	// about here.
-	Prefixes []string `json:"prefixes,omitempty"`
-	// Within is an extension.
-	Within *BucketPerm `json:"within,omitempty" jsonschema:"what the key may do with what begins with the prefixes, if its policy was made for a folder"`
-}
-
 // DescribeKey writes a key as it is at now.
-func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool) KeyInfo {
-	info := KeyInfo{
+func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool) adminv2.KeyInfo {
+	info := adminv2.KeyInfo{
 		AccessKeyID: k.ID, Name: k.Name, Created: k.Created, Expiration: k.Expiration, Expired: k.Expired(now),
-		Parent: k.Parent, Permissions: KeyPerm{CreateBucket: k.AllowCreateBucket}, Buckets: []KeyInfoBucket{},
+		Parent: k.Parent, Permissions: adminv2.KeyPerm{CreateBucket: k.AllowCreateBucket}, Buckets: []adminv2.KeyInfoBucket{},
 	}
 	if k.Policy != nil {
 		info.Policy = json.RawMessage(k.Policy.String())
@@ -94,11 +35,11 @@ func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool
 	parts := v.Parts(k)
 	for _, b := range v.Known(k) {
 		slices.Sort(local[b.ID])
-		described := KeyInfoBucket{
-			ID: BucketID(b.ID), GlobalAliases: NonNil(v.GlobalAliases(b.ID)), LocalAliases: NonNil(local[b.ID]), Permissions: BucketPerm(b.Keys[k.ID]),
+		described := adminv2.KeyInfoBucket{
+			ID: adminv2.Bucket(b.ID), GlobalAliases: NonNil(v.GlobalAliases(b.ID)), LocalAliases: NonNil(local[b.ID]), Permissions: adminv2.BucketPerm(b.Keys[k.ID]),
 			Prefixes: parts[b.ID], Within: within(k, parts[b.ID]),
 		}
-		if described.Permissions == (BucketPerm{}) && local[b.ID] == nil && described.Prefixes != nil {
+		if described.Permissions == (adminv2.BucketPerm{}) && local[b.ID] == nil && described.Prefixes != nil {
 			info.PolicyBuckets = append(info.PolicyBuckets, described)
 			continue
 		}
@@ -109,47 +50,12 @@ func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool
 
 // within is what a key may do with a folder for which its policy was made; prefixes are those
 // of the policy.
-func within(k *control.Key, prefixes []string) *BucketPerm {
+func within(k *control.Key, prefixes []string) *adminv2.BucketPerm {
 	if len(prefixes) == 0 {
 		return nil
 	}
 	if f, ok := k.Policy.Folder(); ok {
-		return &BucketPerm{Read: f.Read, Write: f.Write}
+		return &adminv2.BucketPerm{Read: f.Read, Write: f.Write}
 	}
 	return nil
-}
-
-// KeyPermChange are rights to give or take.
-type KeyPermChange struct {
-	CreateBucket bool `json:"createBucket,omitempty"`
-}
-
-// KeyChange is the body of CreateKey and UpdateKey.
-type KeyChange struct {
-	Name         *string        `json:"name,omitempty"`
-	Expiration   *time.Time     `json:"expiration,omitempty"`
-	NeverExpires bool           `json:"neverExpires,omitempty"`
-	Allow        *KeyPermChange `json:"allow,omitempty"`
-	Deny         *KeyPermChange `json:"deny,omitempty"`
-	// Policy is an extension: a document in AWS's policy language, null for none.
-	Policy json.RawMessage `json:"policy,omitempty"`
-	// Folder is an extension.
-	Folder *KeyFolder `json:"folder,omitempty" jsonschema:"instead of a policy: a part of a bucket that the key may use"`
-}
-
-// KeyFolder is what begins with a prefix in a bucket.
-type KeyFolder struct {
-	BucketID string `json:"bucketId"`
-	Prefix   string `json:"prefix"`
-	Read     bool   `json:"read,omitempty"`
-	Write    bool   `json:"write,omitempty"`
-}
-
-// KeyImport is the body of ImportKey.
-type KeyImport struct {
-	AccessKeyID     string  `json:"accessKeyId"`
-	SecretAccessKey string  `json:"secretAccessKey"`
-	Name            *string `json:"name,omitempty"`
-	// UnlessDeleted refuses an id whose key was deleted, as if it were there.
-	UnlessDeleted bool `json:"unlessDeleted,omitempty"`
 }

@@ -2,122 +2,30 @@ package wire
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"slices"
 
-	"github.com/google/jsonschema-go/jsonschema"
-
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
-// ZoneRedundancy is {"atLeast": n} or "maximum"; 0 stands for the latter.
-type ZoneRedundancy int
-
-// ZoneRedundancySchema is the JSON schema of a ZoneRedundancy.
-var ZoneRedundancySchema = &jsonschema.Schema{OneOf: []*jsonschema.Schema{
-	{Type: "string", Enum: []any{"maximum"}},
-	{Type: "object", Required: []string{"atLeast"}, Properties: map[string]*jsonschema.Schema{"atLeast": {Type: "integer"}}},
-}}
-
-// MarshalJSON implements json.Marshaler.
-func (z ZoneRedundancy) MarshalJSON() ([]byte, error) {
-	if z == 0 {
-		return []byte(`"maximum"`), nil
-	}
-	return json.Marshal(map[string]int{"atLeast": int(z)})
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (z *ZoneRedundancy) UnmarshalJSON(b []byte) error {
-	var word string
-	if json.Unmarshal(b, &word) == nil {
-		if word != "maximum" {
-			return fmt.Errorf("zoneRedundancy %q: want \"maximum\" or {\"atLeast\": n}", word)
-		}
-		*z = 0
-		return nil
-	}
-	var least struct {
-		AtLeast *int `json:"atLeast"`
-	}
-	if err := json.Unmarshal(b, &least); err != nil {
-		return err
-	}
-	if least.AtLeast == nil || *least.AtLeast < 1 {
-		return fmt.Errorf("zoneRedundancy: atLeast must be at least 1")
-	}
-	*z = ZoneRedundancy(*least.AtLeast)
-	return nil
-}
-
-// LayoutParameters are the parameters of the layout.
-type LayoutParameters struct {
-	ZoneRedundancy *ZoneRedundancy `json:"zoneRedundancy"`
-	// Partitions is an extension: their number, which may be raised.
-	Partitions int `json:"partitions,omitempty" jsonschema:"how many there are; 4096 makes more of them"`
-	// Copies is an extension: of everything. Their number may change.
-	Copies int `json:"copies,omitempty" jsonschema:"how many copies there are of everything, 1 to 7"`
-	// Consistency is an extension. It is not staged: it holds at once.
-	Consistency control.Consistency `json:"consistency,omitempty"`
-}
-
-func parametersJSON(n int) *LayoutParameters {
-	return &LayoutParameters{ZoneRedundancy: new(ZoneRedundancy(n))}
-}
-
-// LayoutRole is a role and what it makes of the node.
-type LayoutRole struct {
-	AssignedRole
-	StoredPartitions int   `json:"storedPartitions"`
-	UsableCapacity   int64 `json:"usableCapacity"`
-}
-
-// StagedRole is a change of a role that is staged: its end, or a role with all else.
-type StagedRole struct {
-	ID       string   `json:"id"`
-	Remove   bool     `json:"remove,omitempty"`
-	Service  string   `json:"service,omitempty"`
-	Zone     *string  `json:"zone,omitempty"`
-	Tags     []string `json:"tags,omitzero"`
-	Capacity **int64  `json:"capacity,omitzero" jsonschema:"null for a node that keeps no data"`
-}
-
-// RoleChange is a change of a role to be staged.
-type RoleChange struct {
-	ID       string   `json:"id"`
-	Remove   *bool    `json:"remove,omitempty" jsonschema:"true, or absent for a role"`
-	Service  string   `json:"service,omitempty"`
-	Zone     *string  `json:"zone,omitempty"`
-	Capacity *int64   `json:"capacity,omitempty" jsonschema:"null for a node that keeps no data"`
-	Tags     []string `json:"tags,omitempty"`
-}
-
-// ClusterLayout is the layout in force and what is staged.
-type ClusterLayout struct {
-	Version           uint64            `json:"version"`
-	Roles             []LayoutRole      `json:"roles"`
-	Parameters        *LayoutParameters `json:"parameters"`
-	PartitionSize     int64             `json:"partitionSize"`
-	StagedRoleChanges []StagedRole      `json:"stagedRoleChanges"`
-	StagedParameters  *LayoutParameters `json:"stagedParameters"`
-	Change            *ChangeJSON       `json:"change"` // an extension; null at rest
+func parametersJSON(n int) *adminv2.LayoutParameters {
+	return &adminv2.LayoutParameters{ZoneRedundancy: new(adminv2.ZoneRedundancy(n))}
 }
 
 // DescribeLayout writes a layout and what is staged; both may be nil.
-func DescribeLayout(l *control.Layout, staged *control.StagedLayout) ClusterLayout {
+func DescribeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.ClusterLayout {
 	if l == nil {
 		l = &control.Layout{}
 	}
-	out := ClusterLayout{
-		Version: l.Version, Roles: []LayoutRole{}, Parameters: parametersJSON(l.ZoneRedundancy), StagedRoleChanges: []StagedRole{},
+	out := adminv2.ClusterLayout{
+		Version: l.Version, Roles: []adminv2.LayoutRole{}, Parameters: parametersJSON(l.ZoneRedundancy), StagedRoleChanges: []adminv2.StagedRole{},
 	}
 	meta, metaSize := ops.PartitionUse(&l.Meta, l.Roles)
 	blocks, blocksSize := ops.PartitionUse(&l.Blocks, l.Roles)
 	out.PartitionSize, out.Parameters.Partitions = blocksSize, len(l.Blocks.Assign)
 	for _, r := range l.Roles {
-		role := LayoutRole{AssignedRole: DescribeRole(r)}
+		role := adminv2.LayoutRole{AssignedRole: DescribeRole(r)}
 		if r.Service == ops.ServiceMeta {
 			role.StoredPartitions, role.UsableCapacity = meta[r.Node], int64(meta[r.Node])*metaSize
 		} else {
@@ -126,26 +34,26 @@ func DescribeLayout(l *control.Layout, staged *control.StagedLayout) ClusterLayo
 		out.Roles = append(out.Roles, role)
 	}
 	for _, b := range l.Bystanders {
-		out.Roles = append(out.Roles, LayoutRole{AssignedRole: describeBystander(b)})
+		out.Roles = append(out.Roles, adminv2.LayoutRole{AssignedRole: describeBystander(b)})
 	}
 	if staged == nil {
 		return out
 	}
 	for _, c := range staged.Changes {
-		change := StagedRole{ID: c.Node.Long(), Remove: c.Role == nil}
+		change := adminv2.StagedRole{ID: c.Node.Long(), Remove: c.Role == nil}
 		if r := c.Role; r != nil {
 			change.Service, change.Zone, change.Tags, change.Capacity = r.Service, &r.Zone, NonNil(r.Tags), new(&r.CapacityBytes)
 		}
 		out.StagedRoleChanges = append(out.StagedRoleChanges, change)
 	}
 	for _, b := range staged.Bystanders {
-		change := StagedRole{ID: b.ID, Remove: b.Removed}
+		change := adminv2.StagedRole{ID: b.ID, Remove: b.Removed}
 		if !b.Removed {
 			change.Zone, change.Tags, change.Capacity = &b.Zone, NonNil(b.Tags), new(given(b.CapacityBytes))
 		}
 		out.StagedRoleChanges = append(out.StagedRoleChanges, change)
 	}
-	slices.SortFunc(out.StagedRoleChanges, func(a, b StagedRole) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(out.StagedRoleChanges, func(a, b adminv2.StagedRole) int { return cmp.Compare(a.ID, b.ID) })
 	if staged.ZoneRedundancy != nil || staged.PartitionBits != 0 || staged.Copies != 0 {
 		out.StagedParameters = parametersJSON(l.ZoneRedundancy)
 	}
@@ -162,40 +70,14 @@ func DescribeLayout(l *control.Layout, staged *control.StagedLayout) ClusterLayo
 }
 
 // SortRoles puts roles in order: those of nodes that keep data first, by service and id.
-func SortRoles(roles []LayoutRole) {
-	without := func(r LayoutRole) int {
+func SortRoles(roles []adminv2.LayoutRole) {
+	without := func(r adminv2.LayoutRole) int {
 		if r.Capacity == nil {
 			return 1
 		}
 		return 0
 	}
-	slices.SortFunc(roles, func(a, b LayoutRole) int {
+	slices.SortFunc(roles, func(a, b adminv2.LayoutRole) int {
 		return cmp.Or(without(a)-without(b), cmp.Compare(a.Service, b.Service), cmp.Compare(a.ID, b.ID))
 	})
-}
-
-// LayoutUpdate is the body of UpdateClusterLayout.
-type LayoutUpdate struct {
-	Roles      []RoleChange      `json:"roles,omitempty"`
-	Parameters *LayoutParameters `json:"parameters,omitempty"`
-}
-
-// LayoutPreview has either an error or the rest.
-type LayoutPreview struct {
-	Error     string         `json:"error,omitempty"`
-	Message   []string       `json:"message,omitempty"`
-	NewLayout *ClusterLayout `json:"newLayout,omitempty"`
-	// Statistics are about the nodes of the block service: services tells of both.
-	Statistics *LayoutStatistics `json:"statistics,omitempty"`
-	// Extensions.
-	Moves    []MoveJSON     `json:"moves,omitzero"`
-	Services []ServiceSpace `json:"services,omitzero"`
-	Outlook  *Outlook       `json:"outlook,omitempty"`
-}
-
-// AppliedLayout is the answer of ApplyClusterLayout.
-type AppliedLayout struct {
-	Message    []string          `json:"message"`
-	Layout     ClusterLayout     `json:"layout"`
-	Statistics *LayoutStatistics `json:"statistics"`
 }

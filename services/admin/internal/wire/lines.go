@@ -4,33 +4,16 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/google/jsonschema-go/jsonschema"
-
-	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
-// ClockSchema is the JSON schema of a time of day.
-var ClockSchema = &jsonschema.Schema{Type: "string", Pattern: `^[0-9]{1,2}(:[0-9]{2})?$`}
-
-// ZoneLimit is what background work may use of the line between a zone and the others. It is
-// the body of SetZoneLimit.
-type ZoneLimit struct {
-	Zone string `json:"zone"`
-	allowance.Line
-}
-
-// ZoneLimits is the answer of SetZoneLimit.
-type ZoneLimits struct {
-	ZoneLimits []ZoneLimit `json:"zoneLimits"`
-}
-
 // DescribeLimits lists the limits by zone.
-func DescribeLimits(l *control.Lines) []ZoneLimit {
-	all := []ZoneLimit{}
+func DescribeLimits(l *control.Lines) []adminv2.ZoneLimit {
+	all := []adminv2.ZoneLimit{}
 	if l != nil {
 		for _, zone := range slices.Sorted(maps.Keys(l.Zones)) {
-			all = append(all, ZoneLimit{zone, l.Zones[zone]})
+			all = append(all, adminv2.ZoneLimit{Zone: zone, Line: l.Zones[zone]})
 		}
 	}
 	return all

@@ -2,60 +2,17 @@ package wire
 
 import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// Invite is the body of InviteMachine.
-type Invite struct {
-	Addresses []string `json:"addresses,omitempty" jsonschema:"further addresses of this machine, host:port, to be tried first"`
-}
-
-// Invitation is the answer of InviteMachine.
-type Invitation struct {
-	Line string `json:"line" jsonschema:"for hangar join on the other machine. It works once, for an hour, and gives the machine all rights"`
-}
-
-// Machine is a hangar server among several that are one cluster.
-type Machine struct {
-	ID        string   `json:"id"`
-	Name      string   `json:"name"`
-	Zone      string   `json:"zone"`
-	Addresses []string `json:"addresses"`
-	Here      bool     `json:"here" jsonschema:"it answers this request"`
-	Up        bool     `json:"up"`
-	Control   bool     `json:"control" jsonschema:"it is one of those that keep buckets, keys and layout"`
-	Nodes     []string `json:"nodes" jsonschema:"what stores something on it"`
-	Needed    bool     `json:"needed" jsonschema:"it stores what has to be moved before it may go"`
-	// Partitions and OnlyCopies count those of rows and of blocks.
-	Partitions int `json:"partitions" jsonschema:"of how many partitions it has a copy, of metadata and of blocks"`
-	OnlyCopies int `json:"onlyCopies" jsonschema:"of how many of them no other machine that is up has one"`
-}
-
-// Machines is the answer of ListMachines.
-type Machines struct {
-	Machines []Machine `json:"machines"`
-}
-
 // DescribeMachine writes a machine.
-func DescribeMachine(m ops.MachineUse) Machine {
+func DescribeMachine(m ops.MachineUse) adminv2.Machine {
 	nodes := make([]string, 0, len(m.Nodes))
 	for _, n := range m.Nodes {
 		nodes = append(nodes, n.Long())
 	}
-	return Machine{
+	return adminv2.Machine{
 		ID: m.ID, Name: m.Name, Zone: m.Zone, Addresses: NonNil(m.Addrs), Here: m.Here, Up: m.Up, Control: m.Control, Nodes: nodes,
 		Needed: m.Needed, Partitions: m.Partitions, OnlyCopies: m.Alone,
 	}
-}
-
-// MachineRemoval is the body of RemoveMachine.
-type MachineRemoval struct {
-	Machine string `json:"machine" jsonschema:"its name, its zone, or the beginning of its id"`
-	Lost    bool   `json:"lost,omitempty" jsonschema:"it is stolen or dead, and locked out before its data is elsewhere"`
-	GiveUp  bool   `json:"giveUp,omitempty" jsonschema:"lock it out although nobody else has some of the data"`
-}
-
-// RemovedMachine is the answer of RemoveMachine.
-type RemovedMachine struct {
-	Machine Machine  `json:"machine" jsonschema:"as it was"`
-	Unheard []string `json:"unheard" jsonschema:"machines that were not reached: they lock it out once they hear of that from the others"`
 }

@@ -7,38 +7,19 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 
-// TableStats has Garage's figures of a table. Digests are kept with the rows, and
-// rows are written where they belong at once: the first two queues are empty.
-type TableStats struct {
-	TableName      string `json:"tableName"`
-	Items          int64  `json:"items"`
-	MerkleItems    int64  `json:"merkleItems" jsonschema:"rows that are in digests: with those that wait to be collected"`
-	MerkleQueueLen int64  `json:"merkleQueueLen"`
-	InsertQueueLen int64  `json:"insertQueueLen"`
-	GCQueueLen     int64  `json:"gcQueueLen" jsonschema:"rows without a value that wait to be collected"`
-	// Bytes is an extension: what the items count for.
-	Bytes int64 `json:"bytes"`
-}
-
-// BlockManagerStats has Garage's figures of the blocks of a node.
-type BlockManagerStats struct {
-	RCEntries      int64 `json:"rcEntries" jsonschema:"blocks held"`
-	ResyncQueueLen int64 `json:"resyncQueueLen"`
-	ResyncErrors   int64 `json:"resyncErrors"`
-}
-
 // DescribeTables writes what is in the tables of nodes, added up.
-func DescribeTables(nodes ...*nodeapi.RowStatistics) (out []TableStats) {
+func DescribeTables(nodes ...*nodeapi.RowStatistics) (out []adminv2.TableStats) {
 	at := map[string]int{}
 	for _, n := range nodes {
 		for _, t := range n.Tables {
 			i, ok := at[t.Name]
 			if !ok {
 				i = len(out)
-				at[t.Name], out = i, append(out, TableStats{TableName: t.Name})
+				at[t.Name], out = i, append(out, adminv2.TableStats{TableName: t.Name})
 			}
 			out[i].Items += t.Rows
 			out[i].MerkleItems += t.Rows + t.Vacant
@@ -53,7 +34,7 @@ func DescribeTables(nodes ...*nodeapi.RowStatistics) (out []TableStats) {
 func Size(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
 // TableText shows tables to people, in columns.
-func TableText(all []TableStats) string {
+func TableText(all []adminv2.TableStats) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-8s %12s %18s %12s\n", "TABLE", "ROWS", "BYTES", "TO COLLECT")
 	for _, t := range all {
@@ -63,17 +44,17 @@ func TableText(all []TableStats) string {
 }
 
 // BlockText shows blocks to people.
-func BlockText(b *BlockManagerStats, liveBytes int64) string {
+func BlockText(b *adminv2.BlockManagerStats, liveBytes int64) string {
 	return fmt.Sprintf("Blocks: %d, %s; to bring or replace: %d, with errors: %d\n", b.RCEntries, Size(liveBytes), b.ResyncQueueLen, b.ResyncErrors)
 }
 
 // DescribeBlocks writes what a node has of blocks.
-func DescribeBlocks(b *nodeapi.BlockStatistics) *BlockManagerStats {
-	return &BlockManagerStats{RCEntries: b.Blocks, ResyncQueueLen: b.Wanted, ResyncErrors: b.Failing}
+func DescribeBlocks(b *nodeapi.BlockStatistics) *adminv2.BlockManagerStats {
+	return &adminv2.BlockManagerStats{RCEntries: b.Blocks, ResyncQueueLen: b.Wanted, ResyncErrors: b.Failing}
 }
 
-// Add adds the figures of a node, in the fields of Garage, in ours and in words.
-func (s *NodeStatistics) Add(f nodeapi.Statistics, now time.Time) {
+// AddStatistics adds the figures of a node, in the fields of Garage, in ours and in words.
+func AddStatistics(s *adminv2.NodeStatistics, f nodeapi.Statistics, now time.Time) {
 	var b strings.Builder
 	if r := f.Rows; r != nil {
 		s.Rows, s.TableStats = r, DescribeTables(r)

@@ -1,65 +1,16 @@
 package wire
 
 import (
-	"encoding/json"
 	"time"
 
-	"github.com/google/jsonschema-go/jsonschema"
-
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 
-// WorkerState is a word, or {"throttled": {"durationSecs": n}}.
-type WorkerState struct {
-	state nodeapi.WorkerState
-	rest  time.Duration
-}
-
-// WorkerStateSchema is the JSON schema of a WorkerState.
-var WorkerStateSchema = &jsonschema.Schema{OneOf: []*jsonschema.Schema{
-	{Type: "string", Enum: []any{string(nodeapi.Busy), string(nodeapi.Idle), string(nodeapi.Done)}},
-	{Type: "object", Required: []string{"throttled"}, Properties: map[string]*jsonschema.Schema{
-		"throttled": {Type: "object", Required: []string{"durationSecs"}, Properties: map[string]*jsonschema.Schema{
-			"durationSecs": {Type: "number"},
-		}},
-	}},
-}}
-
-// MarshalJSON implements json.Marshaler.
-func (w WorkerState) MarshalJSON() ([]byte, error) {
-	if w.state == nodeapi.Throttled {
-		return json.Marshal(map[string]map[string]float64{"throttled": {"durationSecs": w.rest.Seconds()}})
-	}
-	return json.Marshal(w.state)
-}
-
-// WorkerError is the last error of a worker.
-type WorkerError struct {
-	Message string `json:"message"`
-	SecsAgo int64  `json:"secsAgo"`
-}
-
-// WorkerInfo describes a piece of background work.
-type WorkerInfo struct {
-	ID                uint64       `json:"id"`
-	Name              string       `json:"name"`
-	State             WorkerState  `json:"state"`
-	Errors            int64        `json:"errors"`
-	ConsecutiveErrors int64        `json:"consecutiveErrors"`
-	LastError         *WorkerError `json:"lastError"`
-	Tranquility       *int         `json:"tranquility"`
-	Progress          *string      `json:"progress"`
-	QueueLength       *int64       `json:"queueLength"`
-	PersistentErrors  *int64       `json:"persistentErrors"`
-	Freeform          []string     `json:"freeform"`
-	// NextRun is an extension.
-	NextRun *time.Time `json:"nextRun,omitempty" jsonschema:"when work with a schedule begins by itself"`
-}
-
 // DescribeWorker writes a worker as it is at now.
-func DescribeWorker(w nodeapi.Worker, now time.Time) WorkerInfo {
-	info := WorkerInfo{
-		ID: w.ID, Name: w.Name, State: WorkerState{w.State, w.Rest}, Errors: w.Errors, ConsecutiveErrors: w.ConsecutiveErrors,
+func DescribeWorker(w nodeapi.Worker, now time.Time) adminv2.WorkerInfo {
+	info := adminv2.WorkerInfo{
+		ID: w.ID, Name: w.Name, State: adminv2.WorkerState{State: w.State, Rest: w.Rest}, Errors: w.Errors, ConsecutiveErrors: w.ConsecutiveErrors,
 		Tranquility: w.Tranquility, QueueLength: w.QueueLength, PersistentErrors: w.PersistentErrors, Freeform: NonNil(w.Notes),
 	}
 	if w.Progress != "" {
@@ -69,38 +20,10 @@ func DescribeWorker(w nodeapi.Worker, now time.Time) WorkerInfo {
 		info.NextRun = &w.NextRun
 	}
 	if w.LastError != "" {
-		info.LastError = &WorkerError{w.LastError, SecondsBetween(w.LastErrorAt, now)}
+		info.LastError = &adminv2.WorkerError{Message: w.LastError, SecsAgo: SecondsBetween(w.LastErrorAt, now)}
 	}
 	return info
 }
 
 // SecondsBetween is never negative: clocks of nodes differ.
 func SecondsBetween(from, to time.Time) int64 { return int64(max(to.Sub(from), 0) / time.Second) }
-
-// WhichWorkers is the body of ListWorkers.
-type WhichWorkers struct {
-	BusyOnly  bool `json:"busyOnly,omitempty"`
-	ErrorOnly bool `json:"errorOnly,omitempty"`
-}
-
-// WhichWorker is the body of GetWorkerInfo.
-type WhichWorker struct {
-	ID *uint64 `json:"id"`
-}
-
-// WhichVariable is the body of GetWorkerVariable; absent means all.
-type WhichVariable struct {
-	Variable *string `json:"variable,omitempty"`
-}
-
-// VariableChange is the body of SetWorkerVariable.
-type VariableChange struct {
-	Variable *string `json:"variable"`
-	Value    *string `json:"value"`
-}
-
-// Variable is the answer of SetWorkerVariable.
-type Variable struct {
-	Variable string `json:"variable"`
-	Value    string `json:"value"`
-}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // Console is where people manage the cluster. To a terminal it is a link that signs in,
@@ -25,7 +26,7 @@ func (c *Client) ConsoleLink(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var link struct{ Path string }
+	var link adminv2.ConsoleLink
 	if err := a.Decode(&link); err != nil {
 		return "", err
 	}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
 )
 
 // nominalCapacity of every node: where all are alike only the ratios matter.
@@ -51,7 +53,7 @@ type Made struct {
 // the operator. It makes the key and the bucket if the key is missing, unless it was
 // deleted.
 func Make(ctx context.Context, c Cluster) (made Made, err error) {
-	var s status
+	var s adminv2.ClusterStatus
 	err = Poll(ctx, func() (err error) {
 		s, err = c.reported(ctx)
 		return err
@@ -96,51 +98,34 @@ func Poll(ctx context.Context, f func() error) error {
 	}
 }
 
-type node struct {
-	ID      string
-	Service string
-	Zone    string
-	IsUp    bool
-	Role    *struct{ Zone string }
-
-	DataPartition, MetadataPartition *struct{ Total int64 }
-}
-
-// disk is the size of the disk that the node keeps its data on; 0: not known yet.
-func (n node) disk() int64 {
-	for _, p := range []*struct{ Total int64 }{n.DataPartition, n.MetadataPartition} {
-		if p != nil {
-			return p.Total
-		}
+// diskOf is the size of the disk that a node keeps its data on; 0: not known yet.
+func diskOf(n adminv2.NodeStatus) int64 {
+	if p := cmp.Or(n.DataPartition, n.MetadataPartition); p != nil {
+		return p.Total
 	}
 	return 0
 }
 
-func (n node) stores() bool { return n.Service == "meta" || n.Service == "blocks" }
-
-type status struct {
-	LayoutVersion int
-	Nodes         []node
-}
+func stores(n adminv2.NodeStatus) bool { return slices.Contains(control.StorageServices, n.Service) }
 
 // reported returns the storage nodes that are up, once there are enough.
-func (c Cluster) reported(ctx context.Context) (s status, err error) {
+func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err error) {
 	if err := c.call(ctx, get("GetClusterStatus"), &s); err != nil {
 		return s, err
 	}
 	if s.LayoutVersion == 0 {
 		for _, n := range s.Nodes {
 			switch {
-			case !n.stores() || !n.IsUp:
+			case !stores(n) || !n.IsUp:
 			case n.Zone == "":
 				return s, fmt.Errorf("%s node %s does not say where it stands: set HANGAR_ZONE", n.Service, n.ID)
-			case c.OfDisks && n.disk() == 0:
+			case c.OfDisks && diskOf(n) == 0:
 				return s, fmt.Errorf("%s node %s has yet to say how large its disk is", n.Service, n.ID)
 			}
 		}
 	}
 	up := map[string]int{}
-	s.Nodes = slices.DeleteFunc(s.Nodes, func(n node) bool { return !n.IsUp || !n.stores() })
+	s.Nodes = slices.DeleteFunc(s.Nodes, func(n adminv2.NodeStatus) bool { return !n.IsUp || !stores(n) })
 	for _, n := range s.Nodes {
 		up[n.Service]++
 	}
@@ -151,25 +136,25 @@ func (c Cluster) reported(ctx context.Context) (s status, err error) {
 }
 
 // applyLayout makes the first layout.
-func (c Cluster) applyLayout(ctx context.Context, nodes []node) error {
-	roles := make([]map[string]any, 0, len(nodes))
+func (c Cluster) applyLayout(ctx context.Context, nodes []adminv2.NodeStatus) error {
+	roles := make([]adminv2.RoleChange, 0, len(nodes))
 	for _, n := range nodes {
 		capacity := cmp.Or(c.Capacity, nominalCapacity)
 		if c.OfDisks {
-			capacity = n.disk()
+			capacity = diskOf(n)
 		}
-		roles = append(roles, map[string]any{"id": n.ID, "zone": n.Zone, "capacity": capacity, "tags": []string{}})
+		roles = append(roles, adminv2.RoleChange{ID: n.ID, Zone: &n.Zone, Capacity: &capacity})
 	}
-	var staged struct{ Version int }
-	if err := c.call(ctx, post("UpdateClusterLayout", map[string]any{"roles": roles}), &staged); err != nil {
+	var staged adminv2.ClusterLayout
+	if err := c.call(ctx, post("UpdateClusterLayout", adminv2.LayoutUpdate{Roles: roles}), &staged); err != nil {
 		return err
 	}
-	return c.call(ctx, post("ApplyClusterLayout", map[string]any{"version": staged.Version + 1}), nil)
+	return c.call(ctx, post("ApplyClusterLayout", adminv2.AtVersion{Version: new(staged.Version + 1)}), nil)
 }
 
 // makeKey imports the cluster's access key and makes the bucket asked for.
 func (c Cluster) makeKey(ctx context.Context, made *Made) error {
-	var keys []struct{ ID string }
+	var keys []adminv2.KeyItem
 	if err := c.call(ctx, get("ListKeys"), &keys); err != nil {
 		return err
 	}
@@ -178,7 +163,7 @@ func (c Cluster) makeKey(ctx context.Context, made *Made) error {
 			return nil
 		}
 	}
-	in := map[string]any{"accessKeyId": c.AccessKey, "secretAccessKey": c.SecretKey, "name": "first", "unlessDeleted": true}
+	in := adminv2.KeyImport{AccessKeyID: c.AccessKey, SecretAccessKey: c.SecretKey, Name: new("first"), UnlessDeleted: true}
 	err := c.call(ctx, post("ImportKey", in), nil)
 	if refused, ok := errors.AsType[*adminclient.Error](err); ok && refused.Code == "KeyAlreadyExists" {
 		made.KeyDeleted, err = c.lacksKey(ctx) // or else somebody has made it at this moment
@@ -188,7 +173,7 @@ func (c Cluster) makeKey(ctx context.Context, made *Made) error {
 		return err
 	}
 	made.Key = true
-	allow := post("UpdateKey", map[string]any{"allow": map[string]bool{"createBucket": true}})
+	allow := post("UpdateKey", adminv2.KeyChange{Allow: &adminv2.KeyPermChange{CreateBucket: true}})
 	allow.Query = url.Values{"id": {c.AccessKey}}
 	if err := c.call(ctx, allow, nil); err != nil {
 		return err
@@ -196,12 +181,12 @@ func (c Cluster) makeKey(ctx context.Context, made *Made) error {
 	if c.Bucket == "" {
 		return nil
 	}
-	var bucket struct{ ID string }
-	if err := c.call(ctx, post("CreateBucket", map[string]any{"globalAlias": c.Bucket}), &bucket); err != nil {
+	var bucket adminv2.BucketInfo
+	if err := c.call(ctx, post("CreateBucket", adminv2.NewBucket{GlobalAlias: &c.Bucket}), &bucket); err != nil {
 		return err
 	}
-	return c.call(ctx, post("AllowBucketKey", map[string]any{
-		"bucketId": bucket.ID, "accessKeyId": c.AccessKey, "permissions": map[string]bool{"read": true, "write": true, "owner": true},
+	return c.call(ctx, post("AllowBucketKey", adminv2.PermissionChange{
+		BucketID: string(bucket.ID), AccessKeyID: c.AccessKey, Permissions: &adminv2.BucketPermChange{Read: true, Write: true, Owner: true},
 	}), nil)
 }
 

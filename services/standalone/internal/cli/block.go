@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 func blockCommand(c *client) *cobra.Command {
@@ -15,15 +16,6 @@ func blockCommand(c *client) *cobra.Command {
 	}
 	cmd.AddCommand(blockErrors(c), blockShow(c), blockRetry(c), blockPurge(c))
 	return cmd
-}
-
-type blockError struct {
-	Hash     string `json:"blockHash"`
-	RefCount int64  `json:"refcount"`
-	Errors   int64  `json:"errorCount"`
-	LastTry  int64  `json:"lastTrySecsAgo"`
-	NextTry  int64  `json:"nextTryInSecs"`
-	Message  string `json:"message"`
 }
 
 func blockErrors(c *client) *cobra.Command {
@@ -41,40 +33,17 @@ func blockErrors(c *client) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return showNodes(c, cmd, a, func(p *terminal.Page, m perNode[[]blockError]) {
+		return showNodes(c, cmd, a, func(p *terminal.Page, m adminv2.PerNode[[]adminv2.BlockError]) {
 			t := terminal.NewTable("NODE", "BLOCK", ">OWNERS", ">ERRORS", "LAST TRY", "NEXT TRY", "REASON")
-			for _, id := range m.nodes() {
+			for _, id := range succeeded(m) {
 				for _, e := range m.Success[id] {
-					t.Row(short(id), e.Hash, terminal.Count(e.RefCount), terminal.Bad(terminal.Count(e.Errors)), p.Ago(e.LastTry), p.Ago(-e.NextTry), e.Message)
+					t.Row(short(id), e.BlockHash, terminal.Count(e.RefCount), terminal.Bad(terminal.Count(e.ErrorCount)), p.Ago(e.LastTrySecsAgo), p.Ago(-e.NextTryInSecs), e.Message)
 				}
 			}
 			p.List(t, "No block has errors")
 		})
 	}
 	return cmd
-}
-
-type blockFacts struct {
-	Hash     string `json:"blockHash"`
-	RefCount int64  `json:"refcount"`
-	Present  bool   `json:"present"`
-	Stored   int64  `json:"storedBytes"`
-	Versions []struct {
-		ID      string `json:"versionId"`
-		Dead    bool   `json:"refDeleted"`
-		Deleted bool   `json:"versionDeleted"`
-		Owner   *struct {
-			Object *struct {
-				Bucket string `json:"bucketId"`
-				Key    string `json:"key"`
-			} `json:"object"`
-			Upload *struct {
-				ID     string  `json:"uploadId"`
-				Bucket *string `json:"bucketId"`
-				Key    *string `json:"key"`
-			} `json:"upload"`
-		} `json:"backlink"`
-	} `json:"versions"`
 }
 
 func blockShow(c *client) *cobra.Command {
@@ -84,7 +53,7 @@ func blockShow(c *client) *cobra.Command {
 	}
 	nodes := c.onNodes(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		a, err := c.onAll(cmd, nodes, "GetBlockInfo", map[string]string{"blockHash": args[0]})
+		a, err := c.onAll(cmd, nodes, "GetBlockInfo", adminv2.WhichBlock{BlockHash: &args[0]})
 		if err != nil {
 			return err
 		}
@@ -93,28 +62,28 @@ func blockShow(c *client) *cobra.Command {
 	return cmd
 }
 
-func printBlock(p *terminal.Page, m perNode[blockFacts]) {
-	for _, id := range m.nodes() {
+func printBlock(p *terminal.Page, m adminv2.PerNode[adminv2.BlockInfo]) {
+	for _, id := range succeeded(m) {
 		has := terminal.Warn("does not hold it")
 		if b := m.Success[id]; b.Present {
-			has = terminal.Good("holds it, " + terminal.Bytes(b.Stored))
+			has = terminal.Good("holds it, " + terminal.Bytes(b.StoredBytes))
 		}
 		p.Line("Node ", short(id), ": ", has)
 	}
 	p.Line()
 	t := terminal.NewTable("NODE", "BUCKET", "KEY", "VERSION", "STATE")
-	for _, id := range m.nodes() {
+	for _, id := range succeeded(m) {
 		for _, v := range m.Success[id].Versions {
 			bucket, key, state := "", "", terminal.Good("alive")
-			if v.Dead || v.Deleted {
+			if v.RefDeleted || v.VersionDeleted {
 				state = terminal.Faint("dead")
 			}
-			if o := v.Owner; o != nil && o.Object != nil {
-				bucket, key = o.Object.Bucket, o.Object.Key
+			if o := v.Backlink; o != nil && o.Object != nil {
+				bucket, key = string(o.Object.BucketID), o.Object.Key
 			} else if o != nil && o.Upload != nil {
-				bucket, key = text(o.Upload.Bucket), text(o.Upload.Key)+" (upload "+o.Upload.ID+")"
+				bucket, key = string(o.Upload.BucketID), o.Upload.Key+" (upload "+o.Upload.UploadID+")"
 			}
-			t.Row(short(id), short(bucket), key, v.ID, state)
+			t.Row(short(id), short(bucket), key, v.VersionID, state)
 		}
 	}
 	p.List(t, "No object that these nodes know has this block")
@@ -129,33 +98,20 @@ func blockRetry(c *client) *cobra.Command {
 	nodes := c.onNode(cmd)
 	cmd.Flags().BoolVar(&all, "all", false, "all blocks with errors")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in := map[string]any{"blockHashes": args}
-		switch {
-		case all == (len(args) > 0):
+		if all == (len(args) > 0) {
 			return wrong(fmt.Errorf("say which blocks: --all, or their hashes"))
-		case all:
-			in = map[string]any{"all": true}
 		}
-		a, err := c.onAll(cmd, nodes, "RetryBlockResync", in)
+		a, err := c.onAll(cmd, nodes, "RetryBlockResync", adminv2.RetryBlocks{All: all, BlockHashes: args})
 		if err != nil {
 			return err
 		}
-		return showNodes(c, cmd, a, func(p *terminal.Page, m perNode[struct {
-			Count int64 `json:"count"`
-		}]) {
-			for _, id := range m.nodes() {
+		return showNodes(c, cmd, a, func(p *terminal.Page, m adminv2.PerNode[adminv2.RetriedBlocks]) {
+			for _, id := range succeeded(m) {
 				p.Line("Node ", short(id), ": ", plural(m.Success[id].Count, "block"), " to be tried again")
 			}
 		})
 	}
 	return cmd
-}
-
-type purged struct {
-	Blocks   int64 `json:"blocksPurged"`
-	Objects  int64 `json:"objectsDeleted"`
-	Uploads  int64 `json:"uploadsDeleted"`
-	Versions int64 `json:"versionsDeleted"`
 }
 
 func blockPurge(c *client) *cobra.Command {
@@ -173,10 +129,10 @@ func blockPurge(c *client) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return showNodes(c, cmd, a, func(p *terminal.Page, m perNode[purged]) {
-			for _, id := range m.nodes() {
+		return showNodes(c, cmd, a, func(p *terminal.Page, m adminv2.PerNode[adminv2.PurgedBlocks]) {
+			for _, id := range succeeded(m) {
 				x := m.Success[id]
-				p.Line("Node ", short(id), ": ", plural(x.Blocks, "block"), " purged, ", plural(x.Objects, "object"), " and ", plural(x.Uploads, "upload"), " deleted")
+				p.Line("Node ", short(id), ": ", plural(x.BlocksPurged, "block"), " purged, ", plural(x.ObjectsDeleted, "object"), " and ", plural(x.UploadsDeleted, "upload"), " deleted")
 			}
 		})
 	}

@@ -2,26 +2,20 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-type permissions struct {
-	Read  bool `json:"read"`
-	Write bool `json:"write"`
-	Owner bool `json:"owner"`
-}
-
-func (p permissions) String() string {
+// rightsText names the rights that are set.
+func rightsText(p adminv2.BucketPerm) string {
 	var s []string
 	for _, x := range []struct {
 		on   bool
@@ -37,87 +31,23 @@ func (p permissions) String() string {
 	return strings.Join(s, "+")
 }
 
-type bucketKey struct {
-	AccessKeyID        string      `json:"accessKeyId"`
-	Name               string      `json:"name"`
-	Permissions        permissions `json:"permissions"`
-	BucketLocalAliases []string    `json:"bucketLocalAliases"`
-	partUse
-}
-
-// partUse is what a key may use of a bucket by its policy: what begins with some prefixes,
-// and how, if the policy was made for a folder.
-type partUse struct {
-	Prefixes []string     `json:"prefixes"`
-	Within   *permissions `json:"within"`
-}
-
-// and says what a key may do with a bucket: by its permissions, and by its policy.
-func (p permissions) and(part partUse) string {
-	if len(part.Prefixes) == 0 {
-		return p.String()
+// accessText says what a key may do with a bucket: by its permissions p, and by a policy about
+// the keys that begin with the prefixes. within is set where the policy was made for a folder.
+func accessText(p adminv2.BucketPerm, prefixes []string, within *adminv2.BucketPerm) string {
+	if len(prefixes) == 0 {
+		return rightsText(p)
 	}
 	policy, where := "by policy", ": "
-	if part.Within != nil {
-		policy, where = part.Within.String(), " in "
+	if within != nil {
+		policy, where = rightsText(*within), " in "
 	}
-	if !slices.Contains(part.Prefixes, "") {
-		policy += where + strings.Join(part.Prefixes, ", ")
+	if !slices.Contains(prefixes, "") {
+		policy += where + strings.Join(prefixes, ", ")
 	}
-	if p == (permissions{}) {
+	if p == (adminv2.BucketPerm{}) {
 		return policy
 	}
-	return p.String() + ", " + policy
-}
-
-type bucketInfo struct {
-	ID                string      `json:"id"`
-	Created           time.Time   `json:"created"`
-	GlobalAliases     []string    `json:"globalAliases"`
-	Keys              []bucketKey `json:"keys"`
-	PolicyKeys        []bucketKey `json:"policyKeys"`
-	Objects           int64       `json:"objects"`
-	Bytes             int64       `json:"bytes"`
-	UnfinishedUploads int64       `json:"unfinishedUploads"`
-	UnfinishedBytes   int64       `json:"unfinishedMultipartUploadBytes"`
-	NoncurrentCount   int64       `json:"noncurrentVersions"`
-	NoncurrentBytes   int64       `json:"noncurrentBytes"`
-	K2VItems          int64       `json:"k2vItems"`
-	K2VBytes          int64       `json:"k2vBytes"`
-	WebsiteAccess     bool        `json:"websiteAccess"`
-	WebsiteConfig     *struct {
-		IndexDocument string  `json:"indexDocument"`
-		ErrorDocument *string `json:"errorDocument"`
-	} `json:"websiteConfig"`
-	Quotas         quotas                     `json:"quotas"`
-	CORSRules      []corsRule                 `json:"corsRules"`
-	LifecycleRules []any                      `json:"lifecycleRules"`
-	Settings       map[string]json.RawMessage `json:"settings"`
-}
-
-// corsRule is what people want to see of a rule first: who may do what.
-type corsRule struct {
-	Origins []string `json:"AllowedOrigin"`
-	Methods []string `json:"AllowedMethod"`
-}
-
-func (r corsRule) String() string {
-	return strings.Join(r.Methods, ", ") + " from " + strings.Join(r.Origins, ", ")
-}
-
-type quotas struct {
-	MaxSize    *int64 `json:"maxSize"`
-	MaxObjects *int64 `json:"maxObjects"`
-}
-
-type bucketSummary struct {
-	ID            string    `json:"id"`
-	Created       time.Time `json:"created"`
-	GlobalAliases []string  `json:"globalAliases"`
-	LocalAliases  []struct {
-		AccessKeyID string `json:"accessKeyId"`
-		Alias       string `json:"alias"`
-	} `json:"localAliases"`
+	return rightsText(p) + ", " + policy
 }
 
 func bucketCommand(c *client) *cobra.Command {
@@ -142,7 +72,7 @@ func bucketCreate(c *client) *cobra.Command {
 		Use: "create NAME", Short: "Create a bucket", Args: cobra.ExactArgs(1),
 		Example: "  hangar bucket create photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.post(cmd, "CreateBucket", nil, map[string]any{"globalAlias": args[0]})
+			a, err := c.post(cmd, "CreateBucket", nil, adminv2.NewBucket{GlobalAlias: &args[0]})
 			if err != nil {
 				return err
 			}
@@ -164,7 +94,7 @@ func bucketList(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, list []bucketSummary) {
+			return show(c, cmd, a, func(p *terminal.Page, list []adminv2.BucketItem) {
 				t := terminal.NewTable("ID", "CREATED", "NAMES")
 				for _, b := range list {
 					names := b.GlobalAliases
@@ -189,8 +119,8 @@ func (c *client) bucketSizes(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	return show(c, cmd, a, func(p *terminal.Page, list []bucketInfo) {
-		slices.SortStableFunc(list, func(a, b bucketInfo) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	return show(c, cmd, a, func(p *terminal.Page, list []adminv2.BucketInfo) {
+		slices.SortStableFunc(list, func(a, b adminv2.BucketInfo) int { return cmp.Compare(b.Bytes, a.Bytes) })
 		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "ACCESS")
 		for _, b := range list {
 			name, keys := full(b.ID), []string{}
@@ -221,19 +151,19 @@ func bucketShow(c *client) *cobra.Command {
 	}
 }
 
-func printBucket(p *terminal.Page, b bucketInfo) {
+func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	t := terminal.NewTable()
 	t.Row(terminal.Strong("Bucket"), strings.Join(b.GlobalAliases, ", "))
 	t.Row("ID", full(b.ID))
 	t.Row("Created", p.Since(b.Created))
-	t.Row("Objects", terminal.Count(b.Objects)+b.Quotas.objects(b.Objects+b.NoncurrentCount))
-	t.Row("Size", fmt.Sprintf("%s (%s bytes)", terminal.Bytes(b.Bytes), terminal.Count(b.Bytes))+b.Quotas.size(b.Bytes+b.NoncurrentBytes))
-	if b.NoncurrentCount > 0 {
-		t.Row("Old versions", fmt.Sprintf("%s, %s", terminal.Count(b.NoncurrentCount), terminal.Bytes(b.NoncurrentBytes)))
+	t.Row("Objects", terminal.Count(b.Objects)+ofQuota(b.Objects+b.NoncurrentVersions, b.Quotas.MaxObjects, terminal.Count))
+	t.Row("Size", fmt.Sprintf("%s (%s bytes)", terminal.Bytes(b.Bytes), terminal.Count(b.Bytes))+ofQuota(b.Bytes+b.NoncurrentBytes, b.Quotas.MaxSize, terminal.Bytes))
+	if b.NoncurrentVersions > 0 {
+		t.Row("Old versions", fmt.Sprintf("%s, %s", terminal.Count(b.NoncurrentVersions), terminal.Bytes(b.NoncurrentBytes)))
 	}
 	unfinished := terminal.Count(b.UnfinishedUploads)
-	if b.UnfinishedBytes > 0 {
-		unfinished += ", " + terminal.Bytes(b.UnfinishedBytes)
+	if b.UnfinishedMultipartUploadBytes > 0 {
+		unfinished += ", " + terminal.Bytes(b.UnfinishedMultipartUploadBytes)
 	}
 	t.Row("Unfinished uploads", unfinished)
 	items := terminal.Count(b.K2VItems)
@@ -252,12 +182,12 @@ func printBucket(p *terminal.Page, b bucketInfo) {
 	}
 	t.Row("Website", site)
 	for _, r := range b.CORSRules {
-		t.Row("CORS", r)
+		t.Row("CORS", strings.Join(r.AllowedMethod, ", ")+" from "+strings.Join(r.AllowedOrigin, ", "))
 	}
 	if n := len(b.LifecycleRules); n > 0 {
 		t.Row("Lifecycle", plural(int64(n), "rule"))
 	}
-	printSettings(t, b.Settings)
+	printSettings(t, &b.Settings)
 	p.Table(t)
 	if len(b.Keys) == 0 {
 		p.Line()
@@ -267,23 +197,17 @@ func printBucket(p *terminal.Page, b bucketInfo) {
 	p.Line()
 	keys := terminal.NewTable("KEY", "NAME", "ACCESS", "CALLS IT")
 	for _, k := range append(b.Keys, b.PolicyKeys...) {
-		keys.Row(k.AccessKeyID, k.Name, k.Permissions.and(k.partUse), strings.Join(k.BucketLocalAliases, ", "))
+		keys.Row(k.AccessKeyID, k.Name, accessText(k.Permissions, k.Prefixes, k.Within), strings.Join(k.BucketLocalAliases, ", "))
 	}
 	p.Table(keys)
 }
 
-func (q quotas) objects(have int64) string {
-	if q.MaxObjects == nil {
+// ofQuota says how much of a quota is used, in the units of format; nothing without a quota.
+func ofQuota(have int64, quota *int64, format func(int64) string) string {
+	if quota == nil {
 		return ""
 	}
-	return fmt.Sprintf(" of a quota of %s%s", terminal.Count(*q.MaxObjects), share(have, *q.MaxObjects))
-}
-
-func (q quotas) size(have int64) string {
-	if q.MaxSize == nil {
-		return ""
-	}
-	return fmt.Sprintf(" of a quota of %s%s", terminal.Bytes(*q.MaxSize), share(have, *q.MaxSize))
+	return " of a quota of " + format(*quota) + share(have, *quota)
 }
 
 func share(have, limit int64) string {
@@ -306,7 +230,7 @@ func bucketDelete(c *client) *cobra.Command {
 			if err := c.confirm(cmd, fmt.Sprintf("Delete the bucket %s and all its names?", args[0])); err != nil {
 				return err
 			}
-			a, err := c.post(cmd, "DeleteBucket", url.Values{"id": {b.ID}}, nil)
+			a, err := c.post(cmd, "DeleteBucket", url.Values{"id": {string(b.ID)}}, nil)
 			if err != nil {
 				return err
 			}
@@ -316,7 +240,7 @@ func bucketDelete(c *client) *cobra.Command {
 }
 
 // rights are the flags of commands that grant or revoke access.
-func rights(cmd *cobra.Command, p *permissions) {
+func rights(cmd *cobra.Command, p *adminv2.BucketPermChange) {
 	cmd.Flags().BoolVar(&p.Read, "read", false, "read objects and list them")
 	cmd.Flags().BoolVar(&p.Write, "write", false, "write and delete objects")
 	cmd.Flags().BoolVar(&p.Owner, "owner", false, "delete the bucket and change its settings")
@@ -324,7 +248,7 @@ func rights(cmd *cobra.Command, p *permissions) {
 }
 
 func bucketPermission(c *client, use, alias, op, short string) *cobra.Command {
-	var p permissions
+	var p adminv2.BucketPermChange
 	cmd := &cobra.Command{
 		Use: use + " BUCKET KEY", Aliases: []string{alias}, Short: short, Args: cobra.ExactArgs(2),
 		Long:              short + ". hangar bucket " + alias + " is the same.",
@@ -339,7 +263,7 @@ func bucketPermission(c *client, use, alias, op, short string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, err := c.post(cmd, op, nil, map[string]any{"bucketId": b.ID, "accessKeyId": key, "permissions": p})
+			a, err := c.post(cmd, op, nil, adminv2.PermissionChange{BucketID: string(b.ID), AccessKeyID: key, Permissions: &p})
 			if err != nil {
 				return err
 			}
@@ -362,13 +286,13 @@ func bucketAlias(c *client, use, op, short string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			in := map[string]any{"bucketId": b.ID, "globalAlias": args[1]}
+			in := adminv2.AliasChange{BucketID: string(b.ID), GlobalAlias: &args[1]}
 			if local != "" {
 				key, err := c.key(cmd, local)
 				if err != nil {
 					return err
 				}
-				in = map[string]any{"bucketId": b.ID, "accessKeyId": key, "localAlias": args[1]}
+				in = adminv2.AliasChange{BucketID: string(b.ID), AccessKeyID: &key, LocalAlias: &args[1]}
 			}
 			a, err := c.post(cmd, op, nil, in)
 			if err != nil {
@@ -383,13 +307,13 @@ func bucketAlias(c *client, use, op, short string) *cobra.Command {
 }
 
 // updateBucket changes settings of a bucket and shows it.
-func (c *client) updateBucket(cmd *cobra.Command, word string, in map[string]any) error {
+func (c *client) updateBucket(cmd *cobra.Command, word string, in adminv2.BucketUpdate) error {
 	_, b, err := c.bucket(cmd, word)
 	if err != nil {
 		return err
 	}
 	var a adminclient.Answer
-	if a, err = c.post(cmd, "UpdateBucket", url.Values{"id": {b.ID}}, in); err != nil {
+	if a, err = c.post(cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, in); err != nil {
 		return err
 	}
 	return show(c, cmd, a, printBucket)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/quantity"
 )
 
@@ -22,14 +23,14 @@ func bucketWebsite(c *client) *cobra.Command {
 		ValidArgsFunction: args(false, c.bucketNames),
 		Example:           "  hangar bucket website blog --allow --index-document index.html --error-document 404.html\n  hangar bucket website blog --deny",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			site := map[string]any{"enabled": allow}
+			site := adminv2.WebsiteAccess{Enabled: &allow}
 			if allow {
-				site["indexDocument"] = index
+				site.IndexDocument = &index
 				if errorDocument != "" {
-					site["errorDocument"] = errorDocument
+					site.ErrorDocument = &errorDocument
 				}
 			}
-			return c.updateBucket(cmd, args[0], map[string]any{"websiteAccess": site})
+			return c.updateBucket(cmd, args[0], adminv2.BucketUpdate{WebsiteAccess: &site})
 		},
 	}
 	cmd.Flags().BoolVar(&allow, "allow", false, "serve it")
@@ -73,7 +74,7 @@ func bucketQuotas(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := b.Quotas // the API sets both at once
+			q := adminv2.QuotaUpdate(b.Quotas) // the API sets both at once
 			if size != "" {
 				if q.MaxSize, err = limit(size, terminal.ParseBytes); err != nil {
 					return wrong(err)
@@ -84,7 +85,7 @@ func bucketQuotas(c *client) *cobra.Command {
 					return wrong(err)
 				}
 			}
-			a, err := c.post(cmd, "UpdateBucket", url.Values{"id": {b.ID}}, map[string]any{"quotas": q})
+			a, err := c.post(cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, adminv2.BucketUpdate{Quotas: &q})
 			if err != nil {
 				return err
 			}
@@ -99,30 +100,6 @@ func bucketQuotas(c *client) *cobra.Command {
 	return cmd
 }
 
-type objectVersions struct {
-	BucketID string `json:"bucketId"`
-	Key      string `json:"key"`
-	Versions []struct {
-		UUID         string      `json:"uuid"`
-		Timestamp    time.Time   `json:"timestamp"`
-		Size         *int64      `json:"size"`
-		ETag         *string     `json:"etag"`
-		Headers      [][2]string `json:"headers"`
-		Inline       bool        `json:"inline"`
-		Uploading    bool        `json:"uploading"`
-		Aborted      bool        `json:"aborted"`
-		DeleteMarker bool        `json:"deleteMarker"`
-		Encrypted    bool        `json:"encrypted"`
-		Blocks       []struct {
-			PartNumber int64  `json:"partNumber"`
-			Offset     int64  `json:"offset"`
-			Hash       string `json:"hash"`
-			Size       int64  `json:"size"`
-		} `json:"blocks"`
-		Omitted int64 `json:"blocksOmitted"`
-	} `json:"versions"`
-}
-
 func bucketInspect(c *client) *cobra.Command {
 	return &cobra.Command{
 		Use: "inspect-object BUCKET KEY", Short: "Show how an object is stored", Args: cobra.ExactArgs(2),
@@ -133,7 +110,7 @@ func bucketInspect(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, err := c.get(cmd, "InspectObject", url.Values{"bucketId": {b.ID}, "key": {args[1]}})
+			a, err := c.get(cmd, "InspectObject", url.Values{"bucketId": {string(b.ID)}, "key": {args[1]}})
 			if err != nil {
 				return err
 			}
@@ -142,7 +119,7 @@ func bucketInspect(c *client) *cobra.Command {
 	}
 }
 
-func printVersions(p *terminal.Page, o objectVersions) {
+func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 	p.Line(terminal.Strong("Key"), " ", o.Key)
 	for _, v := range o.Versions {
 		p.Line()
@@ -178,8 +155,8 @@ func printVersions(p *terminal.Page, o objectVersions) {
 		for _, b := range v.Blocks {
 			blocks.Row(b.PartNumber, terminal.Count(b.Offset), terminal.Bytes(b.Size), b.Hash)
 		}
-		if p.Table(blocks); v.Omitted > 0 {
-			p.Line("and ", plural(v.Omitted, "more block"))
+		if p.Table(blocks); v.BlocksOmitted > 0 {
+			p.Line("and ", plural(v.BlocksOmitted, "more block"))
 		}
 	}
 }
@@ -199,14 +176,12 @@ func bucketCleanup(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, err := c.post(cmd, "CleanupIncompleteUploads", nil, map[string]any{"bucketId": b.ID, "olderThanSecs": int64(d / time.Second)})
+			a, err := c.post(cmd, "CleanupIncompleteUploads", nil, adminv2.OlderThan{BucketID: string(b.ID), OlderThanSecs: new(int64(d / time.Second))})
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, out struct {
-				Deleted int64 `json:"uploadsDeleted"`
-			}) {
-				p.Line(plural(out.Deleted, "upload"), " dropped")
+			return show(c, cmd, a, func(p *terminal.Page, out adminv2.CleanedUp) {
+				p.Line(plural(out.UploadsDeleted, "upload"), " dropped")
 			})
 		},
 	}
@@ -231,28 +206,26 @@ func (e *expiry) flags(cmd *cobra.Command, never bool) {
 	cmd.MarkFlagsMutuallyExclusive(exclusive...)
 }
 
-// into adds to a request what the flags say.
-func (e *expiry) into(in map[string]any, now time.Time) error {
+// moment is when the flags say that the key or token expires; nil if they name no time.
+func (e *expiry) moment(now time.Time) (*time.Time, error) {
 	switch {
-	case e.never:
-		in["neverExpires"] = true
 	case e.in != "":
 		d, err := terminal.ParseDuration(e.in)
 		if err != nil {
-			return wrong(err)
+			return nil, wrong(err)
 		}
-		in["expiration"] = now.Add(d).UTC().Truncate(time.Second)
+		return new(now.Add(d).UTC().Truncate(time.Second)), nil
 	case e.at != "":
 		t, err := quantity.Moment(e.at, time.Local)
 		if err != nil {
-			return wrong(err)
+			return nil, wrong(err)
 		}
 		if !t.After(now) {
-			return wrong(errors.New("--expires-at lies in the past"))
+			return nil, wrong(errors.New("--expires-at lies in the past"))
 		}
-		in["expiration"] = t.UTC()
+		return new(t.UTC()), nil
 	}
-	return nil
+	return nil, nil
 }
 
 // expires says until when something is valid.

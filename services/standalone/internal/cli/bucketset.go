@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 // settingFlag is a flag that sets one of the settings that the Admin API knows by name.
@@ -104,22 +106,17 @@ func lockText(raw json.RawMessage) string {
 	return plural(lock.Default.Days, "day") + ", " + strings.ToLower(lock.Default.Mode)
 }
 
-type bucketTag struct {
-	Key   string `json:"key"`
-	Value string `json:"value"`
-}
-
 func parseTags(typed []string) (any, error) {
 	if slices.Equal(typed, []string{none}) {
 		return nil, nil
 	}
-	tags := make([]bucketTag, len(typed))
+	tags := make([]setting.Tag, len(typed))
 	for i, t := range typed {
 		key, value, ok := strings.Cut(t, "=")
 		if !ok {
 			return nil, fmt.Errorf("%q is no tag: want NAME=VALUE, or none", t)
 		}
-		tags[i] = bucketTag{key, value}
+		tags[i] = setting.Tag{Key: key, Value: value}
 	}
 	return tags, nil
 }
@@ -162,11 +159,19 @@ func bucketSet(c *client) *cobra.Command {
 			}
 			settings[name] = json.RawMessage(value)
 		}
+		update := adminv2.SettingsUpdate{}
+		for name, value := range settings {
+			text, err := json.Marshal(value)
+			if err != nil {
+				return err
+			}
+			update[name] = text
+		}
 		_, b, err := c.bucket(cmd, args[0])
 		if err != nil {
 			return err
 		}
-		a, err := c.post(cmd, "UpdateBucket", url.Values{"id": {b.ID}}, map[string]any{"settings": settings})
+		a, err := c.post(cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, adminv2.BucketUpdate{Settings: update})
 		if err != nil {
 			return err
 		}
@@ -176,13 +181,17 @@ func bucketSet(c *client) *cobra.Command {
 }
 
 // printSettings shows those settings that have no line of their own.
-func printSettings(t *terminal.Table, settings map[string]json.RawMessage) {
+func printSettings(t *terminal.Table, all *setting.Settings) {
+	var settings map[string]json.RawMessage
+	if text, err := json.Marshal(all); err != nil || json.Unmarshal(text, &settings) != nil {
+		t.Row("Settings", "see hangar bucket info --json")
+	}
 	told := []string{"maxBytes", "maxObjects", "website", "cors", "lifecycle"}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		if slices.Contains(told, name) {
 			continue
 		}
-		var tags []bucketTag
+		var tags []setting.Tag
 		if name == "tags" && json.Unmarshal(settings[name], &tags) == nil {
 			for _, tag := range tags {
 				t.Row("Tag", tag.Key+"="+tag.Value)

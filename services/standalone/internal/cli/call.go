@@ -16,6 +16,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // client is what the flags of every command say, and how commands reach the
@@ -120,19 +121,13 @@ func (c *client) dangerous(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// perNode is the answer of an operation on several nodes, by the nodes' ids.
-type perNode[T any] struct {
-	Success map[string]T      `json:"success"`
-	Error   map[string]string `json:"error"`
-}
-
-// nodes lists those that did it.
-func (m perNode[T]) nodes() []string { return slices.Sorted(maps.Keys(m.Success)) }
+// succeeded lists the nodes that did what they were asked to.
+func succeeded[T any](m adminv2.PerNode[T]) []string { return slices.Sorted(maps.Keys(m.Success)) }
 
 // showNodes is show for operations on several nodes. Nodes that failed are the
 // error.
-func showNodes[T any](c *client, cmd *cobra.Command, a adminclient.Answer, print func(*terminal.Page, perNode[T])) error {
-	var m perNode[T]
+func showNodes[T any](c *client, cmd *cobra.Command, a adminclient.Answer, print func(*terminal.Page, adminv2.PerNode[T])) error {
+	var m adminv2.PerNode[T]
 	if err := a.Decode(&m); err != nil {
 		return err
 	}
@@ -141,10 +136,11 @@ func showNodes[T any](c *client, cmd *cobra.Command, a adminclient.Answer, print
 			return err
 		}
 	}
-	return m.failed()
+	return failures(m)
 }
 
-func (m perNode[T]) failed() error {
+// failures is the error of the nodes that failed; nil if none did.
+func failures[T any](m adminv2.PerNode[T]) error {
 	if len(m.Error) == 0 {
 		return nil
 	}
@@ -195,10 +191,10 @@ func (c *client) onNode(cmd *cobra.Command) nodeQuery {
 }
 
 // short is the beginning of a node's id, enough for people.
-func short(id string) string { return id[:min(len(id), 16)] }
+func short[ID ~string](id ID) string { return string(id[:min(len(id), 16)]) }
 
 // full is all of an id but the zeros that make it as long as those of Garage.
-func full(id string) string { return id[:min(len(id), fullID)] }
+func full[ID ~string](id ID) string { return string(id[:min(len(id), fullID)]) }
 
 // or shows what is not known as a dash.
 func or(s string) string { return cmp.Or(s, "-") }

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // farBeyond is how many times its disk a node may be given without a question: disks are
@@ -15,15 +17,12 @@ const farBeyond = 3
 // question asks whether a capacity is meant that is far beyond the disk of a node. Without a
 // terminal it says so and goes on: scripts prepare nodes for disks that come later.
 func (c *client) question(cmd *cobra.Command, id string, capacity int64) error {
-	s, err := fetch[clusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
 	if err != nil {
 		return err
 	}
 	for _, n := range s.Nodes {
-		disk := n.Data
-		if disk == nil {
-			disk = n.Metadata
-		}
+		disk := cmp.Or(n.DataPartition, n.MetadataPartition)
 		if full(n.ID) != full(id) || disk == nil || disk.Total <= 0 || capacity/farBeyond <= disk.Total {
 			continue
 		}

@@ -3,54 +3,27 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
-
-// layoutInTransit is a layout change under way.
-type layoutInTransit struct {
-	Version   int             `json:"version"`
-	StartedAt time.Time       `json:"startedAt"`
-	Phase     string          `json:"phase"`
-	Skipped   []string        `json:"skippedNodes"`
-	Services  []serviceChange `json:"services"`
-}
-
-type serviceChange struct {
-	Service         string `json:"service"`
-	Epoch           uint64 `json:"epoch"`
-	Phase           string `json:"phase"`
-	PartitionsTotal int    `json:"partitionsTotal"`
-	PartitionsDone  int    `json:"partitionsDone"`
-	ItemsDone       int64  `json:"itemsDone"`
-	ItemsTotal      int64  `json:"itemsTotal"`
-	BytesDone       int64  `json:"bytesDone"`
-	BytesTotal      int64  `json:"bytesTotal"`
-	EstimateSeconds *int64 `json:"estimateSeconds"`
-	WaitingFor      []struct {
-		Node       string `json:"node"`
-		Reason     string `json:"reason"`
-		Partitions int    `json:"partitions"`
-	} `json:"waitingFor"`
-}
 
 // heldAfter is how long a change stands still before it counts as held up: until
 // then nodes that have not answered yet are no news.
 const heldAfter = 10 * time.Second
 
-// print says line by line how far the change is.
-func (l *layoutInTransit) print(p *terminal.Page, held bool) {
+// printChange says line by line how far the change is.
+func printChange(p *terminal.Page, l *adminv2.ChangeJSON, held bool) {
 	p.Line("Version ", l.Version, " is being put in place since ", l.StartedAt.Local().Format(time.DateTime))
 	for _, s := range l.Services {
-		p.Line("  ", s.line())
+		p.Line("  ", progressLine(s))
 		if held {
-			s.printWaiting(p)
+			printWaiting(p, s)
 		}
 	}
 	for _, n := range l.Skipped {
@@ -59,18 +32,18 @@ func (l *layoutInTransit) print(p *terminal.Page, held bool) {
 }
 
 // printWaiting says for whom the change waits.
-func (s *serviceChange) printWaiting(p *terminal.Page) {
+func printWaiting(p *terminal.Page, s adminv2.Service) {
 	for _, n := range s.WaitingFor {
 		who := "waiting"
-		if n.Node != "" && strings.Trim(n.Node, "0") != "" {
-			who = "waiting for node " + short(n.Node)
+		if !n.Node.IsZero() {
+			who = "waiting for node " + short(n.Node.String())
 		}
 		p.Line("    ", terminal.Warn(who), " ", n.Reason, " (", plural(int64(n.Partitions), "partition"), ")")
 	}
 }
 
-// line is a service's progress in one line.
-func (s *serviceChange) line() string {
+// progressLine is a service's progress in one line.
+func progressLine(s adminv2.Service) string {
 	out := fmt.Sprintf("%s: %s, %d of %d partitions", s.Service, s.Phase, s.PartitionsDone, s.PartitionsTotal)
 	if s.ItemsTotal > 0 {
 		out += fmt.Sprintf(", %d of %d items", s.ItemsDone, s.ItemsTotal)
@@ -84,8 +57,8 @@ func (s *serviceChange) line() string {
 	return out
 }
 
-// bar draws how much is done.
-func (s *serviceChange) bar() string {
+// progressBar draws how much is done.
+func progressBar(s adminv2.Service) string {
 	if s.BytesTotal > 0 && s.PartitionsDone < s.PartitionsTotal {
 		return terminal.Bar(float64(s.BytesDone), float64(s.BytesTotal))
 	}
@@ -103,19 +76,19 @@ func layoutWatch(c *client) *cobra.Command {
 
 // watch follows the change under way, to version unless that is 0, until it is
 // over.
-func (c *client) watch(cmd *cobra.Command, version int) error {
+func (c *client) watch(cmd *cobra.Command, version uint64) error {
 	a, err := c.awaitLayout(cmd, version)
 	if err != nil {
 		return err
 	}
-	return show(c, cmd, a, func(p *terminal.Page, l clusterLayout) {
+	return show(c, cmd, a, func(p *terminal.Page, l adminv2.ClusterLayout) {
 		p.Line("Layout version ", l.Version, " is ", terminal.Good("in place"))
 	})
 }
 
 // awaitLayout shows the progress of a change, as watch does, and returns the layout then.
-func (c *client) awaitLayout(cmd *cobra.Command, version int) (a adminclient.Answer, err error) {
-	var l clusterLayout
+func (c *client) awaitLayout(cmd *cobra.Command, version uint64) (a adminclient.Answer, err error) {
+	var l adminv2.ClusterLayout
 	if a, err = c.layout(cmd, &l); err != nil {
 		return a, err
 	}
@@ -124,18 +97,18 @@ func (c *client) awaitLayout(cmd *cobra.Command, version int) (a adminclient.Ans
 	}
 	progress, done, moved := terminal.NewProgress(cmd.OutOrStdout()), "", time.Now()
 	for pause := 100 * time.Millisecond; l.Change != nil && l.Version == version; pause = min(2*pause, time.Second) {
-		if now := l.Change.text(false, false); now != done {
+		if now := changeText(l.Change, false, false); now != done {
 			done, moved = now, time.Now()
 		}
 		if !c.json {
-			if err := progress.Show(l.Change.text(progress.Live(), time.Since(moved) > heldAfter)); err != nil {
+			if err := progress.Show(changeText(l.Change, progress.Live(), time.Since(moved) > heldAfter)); err != nil {
 				return a, err
 			}
 		}
 		if err := lifecycle.Sleep(cmd.Context(), pause); err != nil {
 			return a, err
 		}
-		l = clusterLayout{}
+		l = adminv2.ClusterLayout{}
 		if a, err = c.layout(cmd, &l); err != nil {
 			return a, err
 		}
@@ -150,7 +123,7 @@ func (c *client) awaitLayout(cmd *cobra.Command, version int) (a adminclient.Ans
 }
 
 // layout reads the layout into l.
-func (c *client) layout(cmd *cobra.Command, l *clusterLayout) (adminclient.Answer, error) {
+func (c *client) layout(cmd *cobra.Command, l *adminv2.ClusterLayout) (adminclient.Answer, error) {
 	a, err := c.get(cmd, "GetClusterLayout", nil)
 	if err == nil {
 		err = a.Decode(l)
@@ -158,32 +131,21 @@ func (c *client) layout(cmd *cobra.Command, l *clusterLayout) (adminclient.Answe
 	return a, err
 }
 
-// text is the progress, with bars where they can be drawn in place, and with what
+// changeText is the progress, with bars where they can be drawn in place, and with what
 // holds the change up.
-func (l *layoutInTransit) text(bars, held bool) string {
+func changeText(l *adminv2.ChangeJSON, bars, held bool) string {
 	p := terminal.NewPage(nil, false, time.Now())
 	if !bars {
-		l.print(p, held)
+		printChange(p, l, held)
 		return p.String()
 	}
 	for _, s := range l.Services {
-		p.Line(s.bar(), " ", s.line())
+		p.Line(progressBar(s), " ", progressLine(s))
 		if held {
-			s.printWaiting(p)
+			printWaiting(p, s)
 		}
 	}
 	return p.String()
-}
-
-type layoutVersions struct {
-	CurrentVersion int `json:"currentVersion"`
-	Versions       []struct {
-		Version      int       `json:"version"`
-		Status       string    `json:"status"`
-		Outcome      string    `json:"outcome"`
-		StorageNodes int       `json:"storageNodes"`
-		AppliedAt    time.Time `json:"appliedAt"`
-	} `json:"versions"`
 }
 
 func layoutHistory(c *client) *cobra.Command {
@@ -195,10 +157,10 @@ func layoutHistory(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, h layoutVersions) {
+			return show(c, cmd, a, func(p *terminal.Page, h adminv2.LayoutHistory) {
 				t := terminal.NewTable(">VERSION", "APPLIED", ">NODES", "STATE")
 				for _, v := range h.Versions {
-					t.Row(v.Version, p.Since(v.AppliedAt), v.StorageNodes, v.Outcome)
+					t.Row(v.Version, p.Since(v.AppliedAt), v.StorageNodes, string(v.Outcome))
 				}
 				p.Table(t)
 			})
@@ -206,12 +168,15 @@ func layoutHistory(c *client) *cobra.Command {
 	}
 }
 
+// at names the version of the layout that an order is about.
+func at(version uint64) adminv2.AtVersion { return adminv2.AtVersion{Version: &version} }
+
 // underWay is the version of the change under way, unless one was given.
-func (c *client) underWay(cmd *cobra.Command, version int) (int, error) {
+func (c *client) underWay(cmd *cobra.Command, version uint64) (uint64, error) {
 	if cmd.Flags().Changed("version") {
 		return version, nil
 	}
-	var l clusterLayout
+	var l adminv2.ClusterLayout
 	if _, err := c.layout(cmd, &l); err != nil {
 		return 0, err
 	}
@@ -222,7 +187,7 @@ func (c *client) underWay(cmd *cobra.Command, version int) (int, error) {
 }
 
 func layoutSkip(c *client) *cobra.Command {
-	var version int
+	var version uint64
 	cmd := &cobra.Command{
 		Use: "skip-dead-nodes", Short: "Stop waiting for nodes that are down and will not come back", Args: cobra.NoArgs,
 		Long:    "Declare the nodes dead that are down and that the change under way waits for.\nRefused when a partition would be left without a majority of its copies: bring\nnodes back then, or abort the change.",
@@ -235,28 +200,26 @@ func layoutSkip(c *client) *cobra.Command {
 			if err := c.confirm(cmd, "Declare the nodes dead that are down and that the change waits for?"); err != nil {
 				return err
 			}
-			a, err := c.post(cmd, "ClusterLayoutSkipDeadNodes", nil, map[string]any{"version": version, "allowMissingData": false})
+			a, err := c.post(cmd, "ClusterLayoutSkipDeadNodes", nil, adminv2.SkipOrder{AtVersion: at(version)})
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, out struct {
-				Skipped []string `json:"ackUpdated"`
-			}) {
-				if len(out.Skipped) == 0 {
+			return show(c, cmd, a, func(p *terminal.Page, out adminv2.SkippedNodes) {
+				if len(out.AckUpdated) == 0 {
 					p.Line("No node that the change needs is down")
 				}
-				for _, n := range out.Skipped {
-					p.Line("Node ", n, " counts as dead")
+				for _, n := range out.AckUpdated {
+					p.Line("Node ", string(n), " counts as dead")
 				}
 			})
 		},
 	}
-	cmd.Flags().IntVar(&version, "version", 0, "the version under way (default: the one there is)")
+	cmd.Flags().Uint64Var(&version, "version", 0, "the version under way (default: the one there is)")
 	return c.dangerous(cmd)
 }
 
 func layoutAbort(c *client) *cobra.Command {
-	var version int
+	var version uint64
 	cmd := &cobra.Command{
 		Use: "abort", Short: "Take the layout change back that is under way", Args: cobra.NoArgs,
 		Long:    "Take the layout change back that is under way: data stays where it was, and\nthe layout goes back to the roles before. A service whose data is in place\nalready stays there.",
@@ -266,13 +229,13 @@ func layoutAbort(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, err := c.post(cmd, "AbortClusterLayoutChange", nil, map[string]any{"version": version})
+			a, err := c.post(cmd, "AbortClusterLayoutChange", nil, at(version))
 			if err != nil {
 				return err
 			}
 			return show(c, cmd, a, printLayout)
 		},
 	}
-	cmd.Flags().IntVar(&version, "version", 0, "the version under way (default: the one there is)")
+	cmd.Flags().Uint64Var(&version, "version", 0, "the version under way (default: the one there is)")
 	return cmd
 }

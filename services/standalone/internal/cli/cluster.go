@@ -12,70 +12,25 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 
-type nodeRole struct {
-	Zone     string   `json:"zone"`
-	Capacity *int64   `json:"capacity"`
-	Tags     []string `json:"tags"`
-	Service  string   `json:"service,omitempty"`
-}
-
-type clusterStatus struct {
-	LayoutVersion int              `json:"layoutVersion"`
-	Nodes         []clusterNode    `json:"nodes"`
-	Change        *layoutInTransit `json:"change"`
-	Warnings      []string         `json:"warnings"`
-	FeatureLevel  int              `json:"featureLevel"`
-	Outdated      []string         `json:"outdated"`
-	ZoneLimits    []zoneLimit      `json:"zoneLimits"`
-}
-
-type clusterNode struct {
-	ID       string     `json:"id"`
-	Service  string     `json:"service"`
-	Zone     string     `json:"zone"`
-	Own      string     `json:"version"`
-	Version  string     `json:"garageVersion"`
-	Addr     string     `json:"addr"`
-	K2VAddr  string     `json:"k2vAddr"`
-	Hostname string     `json:"hostname"`
-	IsUp     bool       `json:"isUp"`
-	PID      int        `json:"pid"`
-	Dir      string     `json:"dataDir"`
-	LastSeen *int64     `json:"lastSeenSecsAgo"`
-	Draining bool       `json:"draining"`
-	Duty     string     `json:"duty"`
-	Role     *nodeRole  `json:"role"`
-	Data     *partition `json:"dataPartition"`
-	Metadata *partition `json:"metadataPartition"`
-	Failing  string     `json:"failing"`
-	Ways     []way      `json:"ways"`
-}
-
-// partition is the disk that a node keeps its data on.
-type partition struct {
-	Available  int64  `json:"available"`
-	Total      int64  `json:"total"`
-	FileSystem string `json:"fileSystem"`
-}
-
-// state says whether the node is heard of.
-func (n clusterNode) state(p *terminal.Page) terminal.Cell {
+// nodeState says whether the node is heard of.
+func nodeState(p *terminal.Page, n adminv2.NodeStatus) terminal.Cell {
 	switch {
 	case n.IsUp && n.Failing != "":
 		return terminal.Bad("up, NO WRITES")
 	case n.IsUp:
 		return terminal.Good("up")
-	case n.LastSeen != nil:
-		return terminal.Bad("DOWN, seen " + p.Ago(*n.LastSeen))
+	case n.LastSeenSecsAgo != nil:
+		return terminal.Bad("DOWN, seen " + p.Ago(*n.LastSeenSecsAgo))
 	}
 	return terminal.Bad("DOWN")
 }
 
-// process is the id of the node's process on its host.
-func (n clusterNode) process() string {
+// processOf is the id of the node's process on its host.
+func processOf(n adminv2.NodeStatus) string {
 	if n.PID == 0 {
 		return "" // of an earlier version
 	}
@@ -83,16 +38,16 @@ func (n clusterNode) process() string {
 }
 
 // stores says whether the node is of a service that keeps data.
-func (n clusterNode) stores() bool { return n.Duty != "" }
+func stores(n adminv2.NodeStatus) bool { return n.Duty != "" }
 
-// free is how much of the node's disk is left; little is a warning. What nodes
+// freeSpace is how much of the node's disk is left; little is a warning. What nodes
 // share is told of the first: shown has the file systems that were.
-func (n clusterNode) free(shown map[string]string) terminal.Cell {
+func freeSpace(n adminv2.NodeStatus, shown map[string]string) terminal.Cell {
 	const little = 0.1
-	if n.Dir == "" && !n.stores() {
+	if n.Dir == "" && !stores(n) {
 		return terminal.Cell{} // it only runs there
 	}
-	for _, p := range []*partition{n.Data, n.Metadata} {
+	for _, p := range []*adminv2.FreeSpace{n.DataPartition, n.MetadataPartition} {
 		if p == nil || p.Total <= 0 {
 			continue
 		}
@@ -126,19 +81,19 @@ func statusCommand(c *client) *cobra.Command {
 	}
 }
 
-func printStatus(p *terminal.Page, s clusterStatus) {
+func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 	t := terminal.NewTable("ID", "SERVICE", "STATE", "DUTY", "ZONE", ">CAPACITY", ">FREE", "HOST", ">PROCESS", "FOLDER")
-	var idle []clusterNode
+	var idle []adminv2.NodeStatus
 	shown := map[string]string{}
-	slices.SortStableFunc(s.Nodes, func(a, b clusterNode) int { return cmp.Compare(a.Service, b.Service) })
+	slices.SortStableFunc(s.Nodes, func(a, b adminv2.NodeStatus) int { return cmp.Compare(a.Service, b.Service) })
 	for _, n := range s.Nodes {
 		zone, capacity := n.Zone, ""
 		if n.Role != nil {
 			zone, capacity = n.Role.Zone, size(n.Role.Capacity)
-		} else if n.stores() && n.IsUp {
+		} else if stores(n) && n.IsUp {
 			idle = append(idle, n)
 		}
-		t.Row(short(n.ID), n.Service, n.state(p), duty(n.Duty), zone, capacity, n.free(shown), n.Hostname, n.process(), n.Dir)
+		t.Row(short(n.ID), n.Service, nodeState(p, n), duty(string(n.Duty)), zone, capacity, freeSpace(n, shown), text(n.Hostname), processOf(n), n.Dir)
 	}
 	p.Table(t)
 	p.Line()
@@ -150,16 +105,16 @@ func printStatus(p *terminal.Page, s clusterStatus) {
 	printWays(p, s.Nodes)
 	p.Line("Layout version ", s.LayoutVersion)
 	if s.FeatureLevel > 0 { // the Admin API may be of an earlier version
-		p.Line("Feature level ", s.FeatureLevel)
+		p.Line("Feature level ", int(s.FeatureLevel))
 	}
 	for _, n := range s.Outdated {
 		p.Line(terminal.Warn("To be upgraded before the feature level rises: " + n))
 	}
 	for _, l := range s.ZoneLimits {
-		l.print(p)
+		printLimit(p, l)
 	}
 	if s.Change != nil {
-		s.Change.print(p, time.Since(s.Change.StartedAt) > heldAfter)
+		printChange(p, s.Change, time.Since(s.Change.StartedAt) > heldAfter)
 	}
 	for _, w := range s.Warnings {
 		p.Line(terminal.Warn("Warning: " + w))
@@ -188,21 +143,6 @@ func duty(d string) terminal.Cell {
 	return terminal.Faint(d)
 }
 
-type clusterHealth struct {
-	Status           string   `json:"status"`
-	KnownNodes       int      `json:"knownNodes"`
-	ConnectedNodes   int      `json:"connectedNodes"`
-	StorageNodes     int      `json:"storageNodes"`
-	StorageNodesUp   int      `json:"storageNodesUp"`
-	Partitions       int      `json:"partitions"`
-	PartitionsQuorum int      `json:"partitionsQuorum"`
-	PartitionsAllOk  int      `json:"partitionsAllOk"`
-	Changing         bool     `json:"layoutChanging"`
-	Readable         bool     `json:"readable"`
-	Reasons          []string `json:"reasons"`
-	Warnings         []string `json:"warnings"`
-}
-
 func healthCommand(c *client) *cobra.Command {
 	return &cobra.Command{
 		Use: "health [URL]", GroupID: "cluster", Short: "Say whether all data can be read and written", Args: cobra.MaximumNArgs(1),
@@ -221,7 +161,7 @@ func healthCommand(c *client) *cobra.Command {
 	}
 }
 
-func printHealth(p *terminal.Page, h clusterHealth) {
+func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
 	of := func(n, all int) terminal.Cell {
 		text := fmt.Sprintf("%d of %d", n, all)
 		if n < all {
@@ -242,7 +182,7 @@ func printHealth(p *terminal.Page, h clusterHealth) {
 	t.Row("Status", status)
 	t.Row("Storage nodes up", of(h.StorageNodesUp, h.StorageNodes))
 	t.Row("Partitions that take writes", of(h.PartitionsQuorum, h.Partitions))
-	t.Row("Writes reach all copies", of(h.PartitionsAllOk, h.Partitions))
+	t.Row("Writes reach all copies", of(h.PartitionsAllOK, h.Partitions))
 	if h.Changing {
 		t.Row("Layout", terminal.Warn("changing, see: hangar layout watch"))
 	}
@@ -274,25 +214,15 @@ func nodeList(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, s clusterStatus) {
+			return show(c, cmd, a, func(p *terminal.Page, s adminv2.ClusterStatus) {
 				t := terminal.NewTable("ID", "SERVICE", "STATE", "VERSION", "ADDRESS", "K2V ADDRESS", "HOST")
 				for _, n := range s.Nodes {
-					t.Row(full(n.ID), n.Service, n.state(p), cmp.Or(n.Own, n.Version), n.Addr, n.K2VAddr, n.Hostname)
+					t.Row(full(n.ID), n.Service, nodeState(p, n), cmp.Or(n.Version, text(n.GarageVersion)), text(n.Addr), n.K2VAddr, text(n.Hostname))
 				}
 				p.Table(t)
 			})
 		},
 	}
-}
-
-type nodeFacts struct {
-	ID       string   `json:"nodeId"`
-	Own      string   `json:"version"`
-	Version  string   `json:"garageVersion"`
-	Engine   string   `json:"dbEngine"`
-	Hostname string   `json:"hostname"`
-	Service  string   `json:"service"`
-	Features []string `json:"garageFeatures"`
 }
 
 func nodeInfo(c *client) *cobra.Command {
@@ -310,30 +240,16 @@ func nodeInfo(c *client) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return showNodes(c, cmd, a, func(p *terminal.Page, m perNode[nodeFacts]) {
+		return showNodes(c, cmd, a, func(p *terminal.Page, m adminv2.PerNode[adminv2.NodeInfo]) {
 			t := terminal.NewTable("ID", "SERVICE", "VERSION", "STORE", "HOST")
-			for _, id := range m.nodes() {
+			for _, id := range succeeded(m) {
 				n := m.Success[id]
-				t.Row(full(id), n.Service, cmp.Or(n.Own, n.Version), n.Engine, n.Hostname)
+				t.Row(full(id), n.Service, cmp.Or(n.Version, n.GarageVersion), n.DBEngine, text(n.Hostname))
 			}
 			p.Table(t)
 		})
 	}
 	return cmd
-}
-
-type nodeFigures struct {
-	Freeform    string `json:"freeform"`
-	Directories []struct {
-		Path          string `json:"path"`
-		State         string `json:"state"`
-		Why           string `json:"why"`
-		CapacityBytes int64  `json:"capacityBytes"`
-		UsedBytes     int64  `json:"usedBytes"`
-		LiveBytes     int64  `json:"liveBytes"`
-		LiveBlocks    int64  `json:"liveBlocks"`
-		FreeBytes     int64  `json:"freeBytes"`
-	} `json:"directories"`
 }
 
 func nodeStatistics(c *client) *cobra.Command {
@@ -356,19 +272,19 @@ func nodeStatistics(c *client) *cobra.Command {
 	return cmd
 }
 
-func printFigures(p *terminal.Page, m perNode[nodeFigures]) {
-	for i, id := range m.nodes() {
+func printFigures(p *terminal.Page, m adminv2.PerNode[adminv2.NodeStatistics]) {
+	for i, id := range succeeded(m) {
 		n := m.Success[id]
 		if i > 0 {
 			p.Line()
 		}
 		p.Line(terminal.Strong("Node " + short(id)))
 		p.Text(n.Freeform)
-		n.printDirectories(p)
+		printDirectories(p, n)
 	}
 }
 
-func (n nodeFigures) printDirectories(p *terminal.Page) {
+func printDirectories(p *terminal.Page, n adminv2.NodeStatistics) {
 	if len(n.Directories) == 0 {
 		return
 	}
@@ -404,44 +320,34 @@ func statsCommand(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, s clusterFigures) { s.print(p) })
+			return show(c, cmd, a, printClusterStatistics)
 		},
 	}
 }
 
-type clusterFigures struct {
-	Freeform      string `json:"freeform"`
-	ObjectBytes   *int64 `json:"totalObjectBytes"`
-	DataAvail     *int64 `json:"dataAvail"`
-	MetadataAvail *int64 `json:"metadataAvail"`
-	Incomplete    *bool  `json:"incompleteAvailInfo"`
-}
-
-func (s clusterFigures) print(p *terminal.Page) {
+func printClusterStatistics(p *terminal.Page, s adminv2.ClusterStatistics) {
 	p.Text(s.Freeform)
 	t := terminal.NewTable()
 	for _, x := range []struct {
 		name string
 		n    *int64
 	}{
-		{"Size of objects", s.ObjectBytes}, {"Free for data", s.DataAvail}, {"Free for metadata", s.MetadataAvail},
+		{"Size of objects", s.TotalObjectBytes}, {"Free for data", s.DataAvail}, {"Free for metadata", s.MetadataAvail},
 	} {
 		if x.n != nil {
 			t.Row(x.name, terminal.Bytes(*x.n))
 		}
 	}
-	if s.Incomplete != nil && *s.Incomplete {
+	if s.IncompleteAvailInfo != nil && *s.IncompleteAvailInfo {
 		t.Row("Free space", terminal.Warn("some nodes did not say theirs"))
 	}
 	p.Table(t)
 }
 
-// metaCommand holds what concerns the metadata of nodes.
-
 // done prints which nodes did something.
-func done[T any](what string) func(*terminal.Page, perNode[T]) {
-	return func(p *terminal.Page, m perNode[T]) {
-		for _, id := range m.nodes() {
+func done[T any](what string) func(*terminal.Page, adminv2.PerNode[T]) {
+	return func(p *terminal.Page, m adminv2.PerNode[T]) {
+		for _, id := range succeeded(m) {
 			p.Line("Node ", short(id), ": ", what)
 		}
 		if len(m.Success)+len(m.Error) == 0 {

@@ -2,26 +2,12 @@ package cli
 
 import (
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
-
-// eventRoutes is what targets are to hear of.
-type eventRoutes struct {
-	Targets []string `json:"targets"`
-	Routes  []struct {
-		BucketID string    `json:"bucketId"`
-		Aliases  []string  `json:"globalAliases"`
-		Target   string    `json:"target"`
-		Known    bool      `json:"known"`
-		Waiting  int64     `json:"waiting"`
-		Oldest   time.Time `json:"oldest"`
-		Problem  string    `json:"problem"`
-	} `json:"routes"`
-}
 
 func eventsCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
@@ -43,7 +29,7 @@ func eventsCommand(c *client) *cobra.Command {
 		Use: "test TARGET", Short: "Send a target a test event", Args: cobra.ExactArgs(1),
 		Example: "  hangar events test orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.post(cmd, "SendTestEvent", nil, map[string]string{"target": args[0]})
+			a, err := c.post(cmd, "SendTestEvent", nil, adminv2.TestEvent{Target: args[0]})
 			if err != nil {
 				return err
 			}
@@ -54,7 +40,7 @@ func eventsCommand(c *client) *cobra.Command {
 	return cmd
 }
 
-func printRoutes(p *terminal.Page, all eventRoutes) {
+func printRoutes(p *terminal.Page, all adminv2.EventRoutes) {
 	if len(all.Targets) == 0 {
 		p.Line("No targets are known: set HANGAR_EVENT_TARGETS")
 	} else {
@@ -62,7 +48,7 @@ func printRoutes(p *terminal.Page, all eventRoutes) {
 	}
 	t := terminal.NewTable("BUCKET", "TARGET", "WAITING", "SINCE", "PROBLEM")
 	for _, r := range all.Routes {
-		name, since, problem := r.BucketID, "", r.Problem
+		name, since, problem := string(r.BucketID), "", r.Problem
 		if len(r.Aliases) > 0 {
 			name = r.Aliases[0]
 		}

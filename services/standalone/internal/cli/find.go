@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // What people type for buckets, keys, tokens and nodes becomes an id here, and
@@ -73,7 +74,7 @@ func (c *client) node(cmd *cobra.Command, prefix string) (string, error) {
 	if prefix = strings.ToLower(prefix); len(prefix) >= fullID {
 		return prefix, nil // the service checks it, and may not have heard of it
 	}
-	s, err := fetch[clusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
 	if err != nil {
 		return "", err
 	}
@@ -85,7 +86,7 @@ func (c *client) node(cmd *cobra.Command, prefix string) (string, error) {
 }
 
 // bucket finds a bucket by id, by global alias, or by the beginning of its id.
-func (c *client) bucket(cmd *cobra.Command, word string) (adminclient.Answer, bucketInfo, error) {
+func (c *client) bucket(cmd *cobra.Command, word string) (adminclient.Answer, adminv2.BucketInfo, error) {
 	first, second := "globalAlias", "id"
 	if len(word) == fullID && isHex(word) {
 		first, second = second, first // an id always wins
@@ -94,7 +95,7 @@ func (c *client) bucket(cmd *cobra.Command, word string) (adminclient.Answer, bu
 	if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Missing() || e.Status == 400) && isHex(word) && len(word) >= leastID {
 		if len(word) != fullID {
 			if word, err = c.bucketByPrefix(cmd, word); err != nil {
-				return a, bucketInfo{}, err
+				return a, adminv2.BucketInfo{}, err
 			}
 		}
 		a, err = c.get(cmd, "GetBucketInfo", url.Values{second: {word}})
@@ -102,7 +103,7 @@ func (c *client) bucket(cmd *cobra.Command, word string) (adminclient.Answer, bu
 	if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Missing() {
 		err = missing("there is no bucket %q: see hangar bucket list", word)
 	}
-	var b bucketInfo
+	var b adminv2.BucketInfo
 	if err == nil {
 		err = a.Decode(&b)
 	}
@@ -110,13 +111,13 @@ func (c *client) bucket(cmd *cobra.Command, word string) (adminclient.Answer, bu
 }
 
 func (c *client) bucketByPrefix(cmd *cobra.Command, prefix string) (string, error) {
-	list, err := fetch[[]bucketSummary](c, cmd, "ListBuckets", nil)
+	list, err := fetch[[]adminv2.BucketItem](c, cmd, "ListBuckets", nil)
 	if err != nil {
 		return "", err
 	}
 	var all []named
 	for _, b := range list {
-		all = append(all, named{id: b.ID})
+		all = append(all, named{id: string(b.ID)})
 	}
 	return pick(all, prefix, leastID, "bucket", "hangar bucket list")
 }
@@ -126,7 +127,7 @@ func (c *client) key(cmd *cobra.Command, word string) (string, error) {
 	if id, ok := strings.CutPrefix(word, "GK"); ok && len(id) == 24 && isHex(id) {
 		return word, nil
 	}
-	list, err := fetch[[]keySummary](c, cmd, "ListKeys", nil)
+	list, err := fetch[[]adminv2.KeyItem](c, cmd, "ListKeys", nil)
 	if err != nil {
 		return "", err
 	}
@@ -139,7 +140,7 @@ func (c *client) key(cmd *cobra.Command, word string) (string, error) {
 
 // adminToken finds the id of an admin token likewise.
 func (c *client) adminToken(cmd *cobra.Command, word string) (string, error) {
-	list, err := fetch[[]tokenInfo](c, cmd, "ListAdminTokens", nil)
+	list, err := fetch[[]adminv2.NewToken](c, cmd, "ListAdminTokens", nil)
 	if err != nil {
 		return "", err
 	}
@@ -201,18 +202,18 @@ func words(all ...string) completer {
 }
 
 func (c *client) bucketNames(cmd *cobra.Command) (out []cobra.Completion, err error) {
-	list, err := fetch[[]bucketSummary](c, cmd, "ListBuckets", nil)
+	list, err := fetch[[]adminv2.BucketItem](c, cmd, "ListBuckets", nil)
 	for _, b := range list {
 		out = append(out, b.GlobalAliases...)
 		if len(b.GlobalAliases) == 0 {
-			out = append(out, b.ID)
+			out = append(out, string(b.ID))
 		}
 	}
 	return out, err
 }
 
 func (c *client) keyNames(cmd *cobra.Command) (out []cobra.Completion, err error) {
-	list, err := fetch[[]keySummary](c, cmd, "ListKeys", nil)
+	list, err := fetch[[]adminv2.KeyItem](c, cmd, "ListKeys", nil)
 	for _, k := range list {
 		out = append(out, cobra.CompletionWithDesc(k.ID, k.Name))
 	}
@@ -220,7 +221,7 @@ func (c *client) keyNames(cmd *cobra.Command) (out []cobra.Completion, err error
 }
 
 func (c *client) tokenNames(cmd *cobra.Command) (out []cobra.Completion, err error) {
-	list, err := fetch[[]tokenInfo](c, cmd, "ListAdminTokens", nil)
+	list, err := fetch[[]adminv2.NewToken](c, cmd, "ListAdminTokens", nil)
 	for _, t := range list {
 		if t.ID != nil {
 			out = append(out, cobra.CompletionWithDesc(*t.ID, t.Name))
@@ -234,7 +235,7 @@ func (c *client) variableNames(cmd *cobra.Command) ([]cobra.Completion, error) {
 	if err != nil {
 		return nil, err
 	}
-	var m perNode[map[string]string]
+	var m adminv2.PerNode[map[string]string]
 	if err := a.Decode(&m); err != nil {
 		return nil, err
 	}
@@ -248,9 +249,9 @@ func (c *client) variableNames(cmd *cobra.Command) ([]cobra.Completion, error) {
 }
 
 func (c *client) nodeNames(cmd *cobra.Command) (out []cobra.Completion, err error) {
-	s, err := fetch[clusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
 	for _, n := range s.Nodes {
-		out = append(out, cobra.CompletionWithDesc(short(n.ID), n.Service+" on "+n.Hostname))
+		out = append(out, cobra.CompletionWithDesc(short(n.ID), n.Service+" on "+text(n.Hostname)))
 	}
 	return out, err
 }

@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // moving is what hangar import was told.
@@ -157,11 +158,11 @@ func (m *moving) ours(c *client, cmd *cobra.Command, at string, buckets []string
 			return s, nil, err
 		}
 	}
-	if _, err := c.post(cmd, "ImportKey", nil, map[string]any{"accessKeyId": id, "secretAccessKey": secret, "name": "hangar import"}); err != nil {
+	if _, err := c.post(cmd, "ImportKey", nil, adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: secret, Name: new("hangar import")}); err != nil {
 		return s, nil, err
 	}
-	if _, err := c.post(cmd, "UpdateKey", url.Values{"id": {id}}, map[string]any{
-		"allow": map[string]any{"createBucket": true}, "expiration": time.Now().Add(longest).UTC().Format(time.RFC3339),
+	if _, err := c.post(cmd, "UpdateKey", url.Values{"id": {id}}, adminv2.KeyChange{
+		Allow: &adminv2.KeyPermChange{CreateBucket: true}, Expiration: new(time.Now().Add(longest).UTC().Truncate(time.Second)),
 	}); err != nil {
 		return s, nil, errors.Join(err, end())
 	}
@@ -234,8 +235,8 @@ func (c *client) admit(cmd *cobra.Command, key, name string, needed bool) error 
 	if err != nil {
 		return err
 	}
-	_, err = c.post(cmd, "AllowBucketKey", nil, map[string]any{
-		"bucketId": b.ID, "accessKeyId": key, "permissions": map[string]bool{"read": true, "write": true, "owner": true},
+	_, err = c.post(cmd, "AllowBucketKey", nil, adminv2.PermissionChange{
+		BucketID: string(b.ID), AccessKeyID: key, Permissions: &adminv2.BucketPermChange{Read: true, Write: true, Owner: true},
 	})
 	return err
 }

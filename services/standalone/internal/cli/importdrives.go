@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // openDrives has the drives of a MinIO that is gone read as a store.
@@ -53,7 +54,7 @@ func (c *client) limit(cmd *cobra.Command, name string, size int64) error {
 		return err
 	}
 	b.Quotas.MaxSize = &size
-	_, err = c.post(cmd, "UpdateBucket", url.Values{"id": {b.ID}}, map[string]any{"quotas": b.Quotas})
+	_, err = c.post(cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, adminv2.BucketUpdate{Quotas: new(adminv2.QuotaUpdate(b.Quotas))})
 	return err
 }
 

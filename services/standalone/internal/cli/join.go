@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 func inviteCommand(c *client) *cobra.Command {
@@ -17,7 +18,7 @@ func inviteCommand(c *client) *cobra.Command {
 			"The other machine has to reach this one, on port 3901 unless HANGAR_CLUSTER_ADDR\nsays otherwise. If a router stands between them, have it pass that port on, and\nname it with --address.",
 		Example: "  hangar invite\n  hangar invite --address home.example.org:3901",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a, err := c.post(cmd, "InviteMachine", nil, map[string]any{"addresses": addrs})
+			a, err := c.post(cmd, "InviteMachine", nil, adminv2.Invite{Addresses: addrs})
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"net/http"
 	"testing"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 
 func TestRawRequest(t *testing.T) {
@@ -36,13 +39,13 @@ func TestRawRequest(t *testing.T) {
 }
 
 func TestWorkerState(t *testing.T) {
-	for in, want := range map[string]workerState{`"busy"`: "busy", `{"throttled":{"durationSecs":1.5}}`: "throttled", `"done"`: "done"} {
-		var s workerState
-		if err := json.Unmarshal([]byte(in), &s); err != nil || s != want {
-			t.Errorf("%s: %q, %v", in, s, err)
+	for in, want := range map[string]nodeapi.WorkerState{`"busy"`: "busy", `{"throttled":{"durationSecs":1.5}}`: "throttled", `"done"`: "done"} {
+		var s adminv2.WorkerState
+		if err := json.Unmarshal([]byte(in), &s); err != nil || s.State != want {
+			t.Errorf("%s: %q, %v", in, s.State, err)
 		}
 	}
-	var s workerState
+	var s adminv2.WorkerState
 	if err := json.Unmarshal([]byte(`7`), &s); err == nil {
 		t.Error("a number is a state")
 	}
@@ -50,7 +53,7 @@ func TestWorkerState(t *testing.T) {
 
 func TestProgressOfWorkers(t *testing.T) {
 	percent, phase, queue := "50 %", "looking\x1b", int64(1200)
-	busy := map[workerID]worker{
+	busy := map[workerID]adminv2.WorkerInfo{
 		{"b0123456789abcdef0", 1}: {Name: "Scrub", Progress: &percent},
 		{"a0123456789abcdef0", 2}: {Name: "Repair of tables", Progress: &phase, QueueLength: &queue},
 		{"c0123456789abcdef0", 3}: {Name: "not ours"},

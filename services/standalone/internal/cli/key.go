@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
@@ -10,41 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
-
-type keyInfo struct {
-	AccessKeyID     string          `json:"accessKeyId"`
-	Name            string          `json:"name"`
-	SecretAccessKey *string         `json:"secretAccessKey"`
-	Created         *time.Time      `json:"created"`
-	Expiration      *time.Time      `json:"expiration"`
-	Expired         bool            `json:"expired"`
-	OldSecretUntil  *time.Time      `json:"oldSecretExpiration"`
-	Parent          string          `json:"parent"`
-	Policy          json.RawMessage `json:"policy"`
-	Permissions     struct {
-		CreateBucket bool `json:"createBucket"`
-	} `json:"permissions"`
-	Buckets       []keyBucket `json:"buckets"`
-	PolicyBuckets []keyBucket `json:"policyBuckets"`
-}
-
-type keySummary struct {
-	ID         string     `json:"id"`
-	Name       string     `json:"name"`
-	Created    *time.Time `json:"created"`
-	Expiration *time.Time `json:"expiration"`
-	Expired    bool       `json:"expired"`
-}
-
-// keyBucket is a bucket that a key may use.
-type keyBucket struct {
-	ID            string      `json:"id"`
-	GlobalAliases []string    `json:"globalAliases"`
-	LocalAliases  []string    `json:"localAliases"`
-	Permissions   permissions `json:"permissions"`
-	partUse
-}
 
 func keyCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
@@ -66,14 +32,15 @@ func keyCreate(c *client) *cobra.Command {
 		Use: "create NAME", Short: "Create a key and print its secret", Args: cobra.ExactArgs(1),
 		Example: "  hangar key create phone\n  hangar key create backup --create-bucket --expires-in 1y\n  hangar key create app --bucket photos --prefix incoming/ --write",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := map[string]any{"name": args[0]}
+			in := adminv2.KeyChange{Name: &args[0]}
 			if buckets {
-				in["allow"] = map[string]bool{"createBucket": true}
+				in.Allow = &adminv2.KeyPermChange{CreateBucket: true}
 			}
-			if err := e.into(in, time.Now()); err != nil {
+			var err error
+			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
-			if err := f.into(c, cmd, in); err != nil {
+			if err := f.into(c, cmd, &in); err != nil {
 				return err
 			}
 			a, err := c.post(cmd, "CreateKey", nil, in)
@@ -95,7 +62,7 @@ func keyImport(c *client) *cobra.Command {
 		Use: "import KEY-ID SECRET", Short: "Add a key whose id and secret exist already", Args: cobra.ExactArgs(2),
 		Example: "  hangar key import GK0123456789abcdef01234567 \"$SECRET\" --name phone",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := map[string]any{"accessKeyId": args[0], "secretAccessKey": args[1], "name": name}
+			in := adminv2.KeyImport{AccessKeyID: args[0], SecretAccessKey: args[1], Name: &name}
 			a, err := c.post(cmd, "ImportKey", nil, in)
 			if err != nil {
 				return err
@@ -116,22 +83,15 @@ func keyList(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, list []keySummary) {
+			return show(c, cmd, a, func(p *terminal.Page, list []adminv2.KeyItem) {
 				t := terminal.NewTable("ID", "NAME", "CREATED", "STATE")
 				for _, k := range list {
-					t.Row(k.ID, k.Name, created(p, k.Created), expires(p, k.Expiration, k.Expired))
+					t.Row(k.ID, k.Name, p.Since(k.Created), expires(p, k.Expiration, k.Expired))
 				}
 				p.List(t, "No keys yet. Make one with: hangar key create NAME")
 			})
 		},
 	}
-}
-
-func created(p *terminal.Page, at *time.Time) string {
-	if at == nil {
-		return "-"
-	}
-	return p.Since(*at)
 }
 
 func keyShow(c *client) *cobra.Command {
@@ -161,7 +121,7 @@ func keyShow(c *client) *cobra.Command {
 }
 
 // updateKey changes a key and shows it.
-func (c *client) updateKey(cmd *cobra.Command, word string, in map[string]any) error {
+func (c *client) updateKey(cmd *cobra.Command, word string, in adminv2.KeyChange) error {
 	id, err := c.key(cmd, word)
 	if err != nil {
 		return err
@@ -179,7 +139,7 @@ func keyRename(c *client) *cobra.Command {
 		ValidArgsFunction: args(false, c.keyNames, nil),
 		Example:           "  hangar key rename phone old-phone",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.updateKey(cmd, args[0], map[string]any{"name": args[1]})
+			return c.updateKey(cmd, args[0], adminv2.KeyChange{Name: &args[1]})
 		},
 	}
 }
@@ -192,11 +152,12 @@ func keySet(c *client) *cobra.Command {
 		ValidArgsFunction: args(false, c.keyNames),
 		Example:           "  hangar key set phone --expires-in 30d\n  hangar key set phone --name old-phone --never-expires",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := map[string]any{}
+			in := adminv2.KeyChange{NeverExpires: e.never}
 			if name != "" {
-				in["name"] = name
+				in.Name = &name
 			}
-			if err := e.into(in, time.Now()); err != nil {
+			var err error
+			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
 			return c.updateKey(cmd, args[0], in)
@@ -216,7 +177,11 @@ func keyPermission(c *client, use, short string) *cobra.Command {
 		ValidArgsFunction: args(false, c.keyNames),
 		Example:           "  hangar key " + use + " backup --create-bucket",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.updateKey(cmd, args[0], map[string]any{use: map[string]bool{"createBucket": create}})
+			change := &adminv2.KeyPermChange{CreateBucket: create}
+			if use == "deny" {
+				return c.updateKey(cmd, args[0], adminv2.KeyChange{Deny: change})
+			}
+			return c.updateKey(cmd, args[0], adminv2.KeyChange{Allow: change})
 		},
 	}
 	cmd.Flags().BoolVar(&create, "create-bucket", false, "create buckets")
@@ -246,17 +211,17 @@ func keyDelete(c *client) *cobra.Command {
 	})
 }
 
-func printKey(p *terminal.Page, k keyInfo) {
+func printKey(p *terminal.Page, k adminv2.KeyInfo) {
 	t := terminal.NewTable()
 	t.Row(terminal.Strong("Key"), k.Name)
 	t.Row("ID", k.AccessKeyID)
 	if k.SecretAccessKey != nil {
 		t.Row("Secret", *k.SecretAccessKey)
 	}
-	if k.OldSecretUntil != nil {
-		t.Row("Old secret", expires(p, k.OldSecretUntil, false))
+	if k.OldSecretExpiration != nil {
+		t.Row("Old secret", expires(p, k.OldSecretExpiration, false))
 	}
-	t.Row("Created", created(p, k.Created))
+	t.Row("Created", p.Since(k.Created))
 	t.Row("State", expires(p, k.Expiration, k.Expired))
 	if k.Parent != "" {
 		t.Row("Acts as", k.Parent)
@@ -277,7 +242,7 @@ func printKey(p *terminal.Page, k keyInfo) {
 	p.Line()
 	buckets := terminal.NewTable("BUCKET", "NAMES", "CALLS IT", "ACCESS")
 	for _, b := range usable {
-		buckets.Row(short(b.ID), strings.Join(b.GlobalAliases, ", "), strings.Join(b.LocalAliases, ", "), b.Permissions.and(b.partUse))
+		buckets.Row(short(b.ID), strings.Join(b.GlobalAliases, ", "), strings.Join(b.LocalAliases, ", "), accessText(b.Permissions, b.Prefixes, b.Within))
 	}
 	p.Table(buckets)
 }

@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 func keyEnv(c *client) *cobra.Command {
@@ -25,7 +26,7 @@ func keyEnv(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			k, err := fetch[keyInfo](c, cmd, "GetKeyInfo", url.Values{"id": {id}, "showSecretKey": {"true"}})
+			k, err := fetch[adminv2.KeyInfo](c, cmd, "GetKeyInfo", url.Values{"id": {id}, "showSecretKey": {"true"}})
 			if err != nil {
 				return err
 			}

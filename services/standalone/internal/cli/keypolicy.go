@@ -14,6 +14,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -32,7 +33,7 @@ func (f *folder) flags(c *client, cmd *cobra.Command) {
 }
 
 // into adds the policy to the request for a key.
-func (f *folder) into(c *client, cmd *cobra.Command, in map[string]any) error {
+func (f *folder) into(c *client, cmd *cobra.Command, in *adminv2.KeyChange) error {
 	if f.bucket == "" {
 		if f.prefix != "" || f.read || f.write {
 			return wrong(errors.New("--prefix, --read and --write need a --bucket"))
@@ -50,7 +51,7 @@ func (f *folder) into(c *client, cmd *cobra.Command, in map[string]any) error {
 	}
 	// The policy names the bucket by its id: another one may have the name later. Some tokens
 	// may make keys and not look at buckets; then the name has to do.
-	b, err := fetch[bucketInfo](c, cmd, "GetBucketInfo", url.Values{"globalAlias": {f.bucket}})
+	b, err := fetch[adminv2.BucketInfo](c, cmd, "GetBucketInfo", url.Values{"globalAlias": {f.bucket}})
 	if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Missing() || e.Status == http.StatusBadRequest) {
 		return missing("there is no bucket with the name %q: see hangar bucket list", f.bucket)
 	} else if err == nil {
@@ -58,8 +59,8 @@ func (f *folder) into(c *client, cmd *cobra.Command, in map[string]any) error {
 	} else if !ok || e.Status != http.StatusForbidden {
 		return err
 	}
-	in["policy"] = policy.Folder{Part: policy.Part{Bucket: f.bucket, Prefix: f.prefix}, Read: f.read, Write: f.write}.Policy()
-	return nil
+	in.Policy, err = json.Marshal(policy.Folder{Part: policy.Part{Bucket: f.bucket, Prefix: f.prefix}, Read: f.read, Write: f.write}.Policy())
+	return err
 }
 
 // offerSlash asks whether a folder is meant where the prefix is the beginning of others too.
@@ -103,7 +104,7 @@ func keyPolicy(c *client) *cobra.Command {
 					return err
 				}
 			}
-			a, err := c.post(cmd, "UpdateKey", url.Values{"id": {id}}, map[string]any{"policy": doc})
+			a, err := c.post(cmd, "UpdateKey", url.Values{"id": {id}}, adminv2.KeyChange{Policy: doc})
 			if err != nil {
 				return err
 			}
@@ -119,7 +120,7 @@ func (c *client) showPolicy(cmd *cobra.Command, id string) error {
 	if err != nil {
 		return err
 	}
-	return show(c, cmd, a, func(p *terminal.Page, k keyInfo) {
+	return show(c, cmd, a, func(p *terminal.Page, k adminv2.KeyInfo) {
 		if len(k.Policy) == 0 {
 			p.Line("The key has no policy. What it may do with whole buckets: hangar key info ", nameOf(k))
 			return
@@ -132,7 +133,7 @@ func (c *client) showPolicy(cmd *cobra.Command, id string) error {
 	})
 }
 
-func nameOf(k keyInfo) string {
+func nameOf(k adminv2.KeyInfo) string {
 	if k.Name != "" {
 		return k.Name
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/quantity"
 )
 
@@ -27,7 +28,7 @@ func keyRenew(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			op, in := "RenewKey", map[string]any{"keepSeconds": int64((d + time.Second - 1) / time.Second)}
+			op, in := "RenewKey", any(adminv2.KeyRenewal{KeepSeconds: new(int64((d + time.Second - 1) / time.Second))})
 			if finish {
 				op, in = "EndOldSecret", nil
 			}

@@ -12,42 +12,19 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
 )
 
-type layoutRole struct {
-	ID string `json:"id"`
-	nodeRole
-	StoredPartitions *int   `json:"storedPartitions"`
-	UsableCapacity   *int64 `json:"usableCapacity"`
-	Remove           bool   `json:"remove,omitempty"`
-}
-
-type clusterLayout struct {
-	Version           int              `json:"version"`
-	PartitionSize     int64            `json:"partitionSize"`
-	Parameters        *layoutSettings  `json:"parameters"`
-	Roles             []layoutRole     `json:"roles"`
-	StagedRoleChanges []layoutRole     `json:"stagedRoleChanges"`
-	StagedParameters  *layoutSettings  `json:"stagedParameters"`
-	Change            *layoutInTransit `json:"change"`
-}
-
-// staged says whether there is anything to apply.
-func (l *clusterLayout) staged() bool {
+// hasStaged says whether there is anything to apply.
+func hasStaged(l adminv2.ClusterLayout) bool {
 	return len(l.StagedRoleChanges) > 0 || l.StagedParameters != nil
 }
 
-type layoutSettings struct {
-	ZoneRedundancy any    `json:"zoneRedundancy"`
-	Partitions     int    `json:"partitions,omitempty"`
-	Copies         int    `json:"copies,omitempty"`
-	Consistency    string `json:"consistency,omitempty"`
-}
-
-// zones says how many zones each partition is to span.
-func (s *layoutSettings) zones() string {
-	if least, ok := s.ZoneRedundancy.(map[string]any); ok {
-		return fmt.Sprint("at least ", least["atLeast"])
+// zonesText says how many zones each partition is to span.
+func zonesText(s *adminv2.LayoutParameters) string {
+	if least := s.ZoneRedundancy; least != nil && *least > 0 {
+		return fmt.Sprint("at least ", int(*least))
 	}
 	return "as many as possible"
 }
@@ -104,20 +81,20 @@ func layoutRemove(c *client) *cobra.Command {
 		ValidArgsFunction: args(true, c.nodeNames),
 		Example:           "  hangar layout remove 51c0\n  hangar layout remove 51c0 77ab",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var roles []any
+			var roles []adminv2.RoleChange
 			for _, prefix := range args {
 				id, err := c.node(cmd, prefix)
 				if err != nil {
 					return err
 				}
-				roles = append(roles, map[string]any{"id": id, "remove": true})
+				roles = append(roles, adminv2.RoleChange{ID: id, Remove: new(true)})
 			}
-			return c.stage(cmd, map[string]any{"roles": roles})
+			return c.stage(cmd, adminv2.LayoutUpdate{Roles: roles})
 		},
 	}
 }
 
-func (c *client) stage(cmd *cobra.Command, in map[string]any) error {
+func (c *client) stage(cmd *cobra.Command, in adminv2.LayoutUpdate) error {
 	a, err := c.post(cmd, "UpdateClusterLayout", nil, in)
 	if err != nil {
 		return err
@@ -149,7 +126,7 @@ func layoutAssign(c *client) *cobra.Command {
 					return err
 				}
 			}
-			return c.stage(cmd, map[string]any{"roles": []any{map[string]any{"id": id, "zone": zone, "capacity": n, "tags": tags}}})
+			return c.stage(cmd, adminv2.LayoutUpdate{Roles: []adminv2.RoleChange{{ID: id, Zone: &zone, Capacity: &n, Tags: tags}}})
 		},
 	}
 	cmd.Flags().StringVar(&zone, "zone", "", "where the node stands: copies go to different zones (default: the one it has, or names by HANGAR_ZONE)")
@@ -161,7 +138,7 @@ func layoutAssign(c *client) *cobra.Command {
 
 // zoneOf is where a node stands already, or says that it does.
 func (c *client) zoneOf(cmd *cobra.Command, id string) (string, error) {
-	s, err := fetch[clusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
 	if err != nil {
 		return "", err
 	}
@@ -184,31 +161,23 @@ func layoutConfig(c *client) *cobra.Command {
 		Use: "config", Short: "Set copies, zone redundancy, the number of partitions (all staged) or consistency (at once)", Args: cobra.NoArgs,
 		Example: "  hangar layout config --copies 3\n  hangar layout config --redundancy 2\n  hangar layout config --redundancy maximum\n  hangar layout config --partitions 4096\n  hangar layout config --consistency degraded",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			parameters := map[string]any{}
+			parameters := adminv2.LayoutParameters{Partitions: partitions, Copies: copies, Consistency: control.Consistency(consistency)}
 			if redundancy != "" {
-				parameters["zoneRedundancy"] = redundancy
-				if n, err := strconv.Atoi(redundancy); err == nil {
-					parameters["zoneRedundancy"] = map[string]int{"atLeast": n}
+				zones, err := strconv.Atoi(redundancy)
+				if redundancy != "maximum" && (err != nil || zones < 1) {
+					return wrong(fmt.Errorf("--redundancy %q: want a number of zones, or maximum", redundancy))
 				}
+				parameters.ZoneRedundancy = new(adminv2.ZoneRedundancy(zones))
 			}
-			if cmd.Flags().Changed("partitions") {
-				parameters["partitions"] = partitions
-			}
-			if cmd.Flags().Changed("copies") {
-				if copies < 1 {
-					return wrong(errors.New("--copies is at least 1"))
-				}
-				parameters["copies"] = copies
+			if cmd.Flags().Changed("copies") && copies < 1 {
+				return wrong(errors.New("--copies is at least 1"))
 			}
 			if consistency == "dangerous" {
 				if err := c.confirm(cmd, "Acknowledge writes that one node alone has, and that are lost with it?"); err != nil {
 					return err
 				}
 			}
-			if consistency != "" {
-				parameters["consistency"] = consistency
-			}
-			return c.stage(cmd, map[string]any{"parameters": parameters})
+			return c.stage(cmd, adminv2.LayoutUpdate{Parameters: &parameters})
 		},
 	}
 	cmd.Flags().IntVar(&copies, "copies", 0, "copies of everything, 1 to 7")
@@ -222,15 +191,8 @@ func layoutConfig(c *client) *cobra.Command {
 	return c.dangerous(cmd)
 }
 
-// layoutPreview is what applying would do, or the reason why it cannot be done.
-type layoutPreview struct {
-	Error     string        `json:"error"`
-	Message   []string      `json:"message"`
-	NewLayout clusterLayout `json:"newLayout"`
-}
-
 // foresee asks what applying the staged changes would do.
-func (c *client) foresee(cmd *cobra.Command, mbit float64) (a adminclient.Answer, p layoutPreview, err error) {
+func (c *client) foresee(cmd *cobra.Command, mbit float64) (a adminclient.Answer, p adminv2.LayoutPreview, err error) {
 	if err := c.needStaged(cmd); err != nil {
 		return a, p, err
 	}
@@ -249,11 +211,11 @@ func (c *client) foresee(cmd *cobra.Command, mbit float64) (a adminclient.Answer
 
 // needStaged refuses to make a version of the layout that changes nothing.
 func (c *client) needStaged(cmd *cobra.Command) error {
-	l, err := fetch[clusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
 	if err != nil {
 		return err
 	}
-	if !l.staged() {
+	if !hasStaged(l) {
 		return errors.New("nothing is staged: stage changes first with hangar layout assign, remove or config")
 	}
 	return nil
@@ -264,7 +226,7 @@ func (c *client) preview(cmd *cobra.Command, mbit float64) error {
 	if err != nil {
 		return err
 	}
-	return show(c, cmd, a, func(p *terminal.Page, l layoutPreview) {
+	return show(c, cmd, a, func(p *terminal.Page, l adminv2.LayoutPreview) {
 		p.Text(strings.Join(l.Message, "\n"))
 		p.Line()
 		p.Line("Take effect with: hangar layout apply --version ", l.NewLayout.Version)
@@ -272,7 +234,7 @@ func (c *client) preview(cmd *cobra.Command, mbit float64) error {
 }
 
 func layoutApply(c *client) *cobra.Command {
-	var version int
+	var version uint64
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "apply", Short: "Put the staged changes into effect", Args: cobra.NoArgs,
@@ -300,24 +262,20 @@ func layoutApply(c *client) *cobra.Command {
 			return c.apply(cmd, version, wait)
 		},
 	}
-	cmd.Flags().IntVar(&version, "version", 0, "the version this makes: one more than hangar layout show says")
+	cmd.Flags().Uint64Var(&version, "version", 0, "the version this makes: one more than hangar layout show says")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress until all data is in place")
 	return c.dangerous(cmd)
 }
 
-type appliedLayout struct {
-	Layout clusterLayout `json:"layout"`
-}
-
-func (c *client) apply(cmd *cobra.Command, version int, wait bool) error {
-	a, err := c.post(cmd, "ApplyClusterLayout", nil, map[string]any{"version": version})
+func (c *client) apply(cmd *cobra.Command, version uint64, wait bool) error {
+	a, err := c.post(cmd, "ApplyClusterLayout", nil, at(version))
 	if err != nil {
 		return err
 	}
 	if wait {
 		return c.watch(cmd, version)
 	}
-	return show(c, cmd, a, func(p *terminal.Page, l appliedLayout) { printLayout(p, l.Layout) })
+	return show(c, cmd, a, func(p *terminal.Page, l adminv2.AppliedLayout) { printLayout(p, l.Layout) })
 }
 
 func layoutRevert(c *client) *cobra.Command {
@@ -334,13 +292,13 @@ func layoutRevert(c *client) *cobra.Command {
 	}
 }
 
-func printLayout(p *terminal.Page, l clusterLayout) {
+func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 	t := terminal.NewTable("ID", "SERVICE", "ZONE", ">CAPACITY", ">USABLE", ">PARTITIONS", "TAGS")
 	for _, r := range l.Roles {
 		if r.Service != "" && r.Capacity == nil {
 			continue // a gateway or an admin node: hangar status has them
 		}
-		t.Row(full(r.ID), r.Service, r.Zone, size(r.Capacity), size(r.UsableCapacity), number(r.StoredPartitions), strings.Join(r.Tags, ","))
+		t.Row(full(r.ID), r.Service, r.Zone, size(r.Capacity), terminal.Bytes(r.UsableCapacity), r.StoredPartitions, strings.Join(r.Tags, ","))
 	}
 	p.Table(t)
 	p.Line()
@@ -349,18 +307,22 @@ func printLayout(p *terminal.Page, l clusterLayout) {
 		if s.Copies > 0 {
 			p.Line("Copies of everything: ", s.Copies)
 		}
-		p.Line("Zones of a partition: ", s.zones(), ". Consistency: ", or(s.Consistency))
+		p.Line("Zones of a partition: ", zonesText(s), ". Consistency: ", or(string(s.Consistency)))
 	}
 	if l.Change != nil {
 		p.Line()
-		l.Change.print(p, time.Since(l.Change.StartedAt) > heldAfter)
+		printChange(p, l.Change, time.Since(l.Change.StartedAt) > heldAfter)
 	}
 	for _, r := range l.StagedRoleChanges {
 		if r.Remove {
 			p.Line(terminal.Warn("Staged: remove " + full(r.ID)))
-		} else {
-			p.Line(terminal.Warn("Staged: " + full(r.ID) + " in zone " + r.Zone + ", " + size(r.Capacity)))
+			continue
 		}
+		capacity := ""
+		if r.Capacity != nil {
+			capacity = size(*r.Capacity)
+		}
+		p.Line(terminal.Warn("Staged: " + full(r.ID) + " in zone " + text(r.Zone) + ", " + capacity))
 	}
 	if s := l.StagedParameters; s != nil && s.Partitions > 0 {
 		p.Line(terminal.Warn(fmt.Sprintf("Staged: %d partitions", s.Partitions)))
@@ -368,10 +330,10 @@ func printLayout(p *terminal.Page, l clusterLayout) {
 	if s := l.StagedParameters; s != nil && s.Copies > 0 {
 		p.Line(terminal.Warn(fmt.Sprintf("Staged: copies of everything: %d", s.Copies)))
 	}
-	if s := l.StagedParameters; s != nil && (s.Partitions == 0 && s.Copies == 0 || l.Parameters == nil || s.zones() != l.Parameters.zones()) {
-		p.Line(terminal.Warn("Staged: zones of a partition: " + s.zones()))
+	if s := l.StagedParameters; s != nil && (s.Partitions == 0 && s.Copies == 0 || l.Parameters == nil || zonesText(s) != zonesText(l.Parameters)) {
+		p.Line(terminal.Warn("Staged: zones of a partition: " + zonesText(s)))
 	}
-	if l.staged() {
+	if hasStaged(l) {
 		p.Line()
 		p.Line("Take effect with: hangar layout apply --version ", l.Version+1)
 	}

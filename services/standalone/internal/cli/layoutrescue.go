@@ -6,6 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
 )
 
 func layoutRescue(c *client) *cobra.Command {
@@ -21,7 +23,7 @@ moments may be there again. Should the lost nodes return, go back with
 hangar layout config --consistency consistent.`,
 		Example: "  hangar layout rescue\n  hangar backup /mnt/usb --new",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			h, err := fetch[clusterHealth](c, cmd, "GetClusterHealth", nil)
+			h, err := fetch[adminv2.ClusterHealth](c, cmd, "GetClusterHealth", nil)
 			if err != nil {
 				return err
 			}
@@ -38,20 +40,20 @@ hangar layout config --consistency consistent.`,
 }
 
 func (c *client) rescue(cmd *cobra.Command) error {
-	l, err := fetch[clusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
 	if err != nil {
 		return err
 	}
 	if l.Change != nil {
-		if _, err := c.post(cmd, "AbortClusterLayoutChange", nil, map[string]any{"version": l.Change.Version}); err != nil {
+		if _, err := c.post(cmd, "AbortClusterLayoutChange", nil, at(l.Change.Version)); err != nil {
 			return err
 		}
 	}
-	a, err := c.post(cmd, "UpdateClusterLayout", nil, map[string]any{"parameters": map[string]any{"consistency": "degraded"}})
+	a, err := c.post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Parameters: &adminv2.LayoutParameters{Consistency: control.Degraded}})
 	if err != nil {
 		return err
 	}
-	return show(c, cmd, a, func(p *terminal.Page, _ clusterLayout) {
+	return show(c, cmd, a, func(p *terminal.Page, _ adminv2.ClusterLayout) {
 		p.Line("All data of which a copy is left can be read again. Nothing can be written.")
 		p.Line("Now take it to a new server or cluster:")
 		p.Line()

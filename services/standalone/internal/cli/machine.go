@@ -10,31 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
-
-// machine is a hangar server among several that are one cluster.
-type machine struct {
-	ID         string   `json:"id"`
-	Name       string   `json:"name"`
-	Zone       string   `json:"zone"`
-	Here       bool     `json:"here"`
-	Up         bool     `json:"up"`
-	Control    bool     `json:"control"`
-	Nodes      []string `json:"nodes"`
-	Needed     bool     `json:"needed"`
-	Partitions int      `json:"partitions"`
-	OnlyCopies int      `json:"onlyCopies"`
-}
-
-type machineList struct {
-	Machines []machine `json:"machines"`
-}
-
-type removedMachine struct {
-	Machine machine  `json:"machine"`
-	Unheard []string `json:"unheard"`
-}
 
 func machineCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
@@ -55,10 +33,10 @@ func machineListCommand(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, l machineList) {
+			return show(c, cmd, a, func(p *terminal.Page, l adminv2.Machines) {
 				t := terminal.NewTable("NAME", "ZONE", "ID", "STATE", "KEEPS")
 				for _, m := range l.Machines {
-					t.Row(m.Name, m.Zone, short(m.ID), m.state(), m.keeps())
+					t.Row(m.Name, m.Zone, short(m.ID), machineState(m), neededFor(m))
 				}
 				p.Table(t)
 			})
@@ -66,7 +44,7 @@ func machineListCommand(c *client) *cobra.Command {
 	}
 }
 
-func (m *machine) state() terminal.Cell {
+func machineState(m adminv2.Machine) terminal.Cell {
 	switch {
 	case m.Here:
 		return terminal.Good("here")
@@ -76,8 +54,8 @@ func (m *machine) state() terminal.Cell {
 	return terminal.Warn("away")
 }
 
-// keeps says what the cluster needs a machine for.
-func (m *machine) keeps() string {
+// neededFor says what the cluster needs a machine for.
+func neededFor(m adminv2.Machine) string {
 	var all []string
 	switch {
 	case m.OnlyCopies > 0 && m.OnlyCopies == m.Partitions:
@@ -113,7 +91,7 @@ Changes of the layout that are staged are applied in the same step.`,
 			if giveUp && !lost {
 				return wrong(errors.New("--give-up goes with --lost"))
 			}
-			l, err := fetch[machineList](c, cmd, "ListMachines", url.Values{"machine": {args[0]}})
+			l, err := fetch[adminv2.Machines](c, cmd, "ListMachines", url.Values{"machine": {args[0]}})
 			if err != nil {
 				return err
 			}
@@ -134,7 +112,7 @@ Changes of the layout that are staged are applied in the same step.`,
 
 // machineNames completes names of other machines.
 func (c *client) machineNames(cmd *cobra.Command) (out []cobra.Completion, err error) {
-	l, err := fetch[machineList](c, cmd, "ListMachines", nil)
+	l, err := fetch[adminv2.Machines](c, cmd, "ListMachines", nil)
 	for _, m := range l.Machines {
 		if !m.Here {
 			out = append(out, cobra.CompletionWithDesc(m.Name, "in zone "+m.Zone))
@@ -144,7 +122,7 @@ func (c *client) machineNames(cmd *cobra.Command) (out []cobra.Completion, err e
 }
 
 // removeMachine moves what a machine stores to others, and takes it out then.
-func (c *client) removeMachine(cmd *cobra.Command, m machine) error {
+func (c *client) removeMachine(cmd *cobra.Command, m adminv2.Machine) error {
 	if _, err := c.awaitLayout(cmd, 0); err != nil { // perhaps an earlier try
 		return err
 	}
@@ -159,10 +137,10 @@ func (c *client) removeMachine(cmd *cobra.Command, m machine) error {
 			err = c.confirm(cmd, question)
 		}
 		if err != nil { // as it was
-			_, failed := c.post(cmd, "UpdateClusterLayout", nil, map[string]any{"roles": back})
+			_, failed := c.post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Roles: back})
 			return errors.Join(err, failed)
 		}
-		if _, err := c.post(cmd, "ApplyClusterLayout", nil, map[string]any{"version": version}); err != nil {
+		if _, err := c.post(cmd, "ApplyClusterLayout", nil, at(version)); err != nil {
 			return err
 		}
 		if _, err := c.awaitLayout(cmd, version); err != nil {
@@ -172,7 +150,7 @@ func (c *client) removeMachine(cmd *cobra.Command, m machine) error {
 		return err
 	}
 	for m.Needed = true; m.Needed; { // until the majority knows that the machine is not
-		l, err := fetch[machineList](c, cmd, "ListMachines", url.Values{"machine": {m.ID}})
+		l, err := fetch[adminv2.Machines](c, cmd, "ListMachines", url.Values{"machine": {m.ID}})
 		if err != nil {
 			return err
 		}
@@ -182,41 +160,41 @@ func (c *client) removeMachine(cmd *cobra.Command, m machine) error {
 			}
 		}
 	}
-	a, err := c.post(cmd, "RemoveMachine", nil, map[string]any{"machine": m.ID})
+	a, err := c.post(cmd, "RemoveMachine", nil, adminv2.MachineRemoval{Machine: m.ID})
 	if err != nil {
 		return err
 	}
-	return show(c, cmd, a, func(p *terminal.Page, r removedMachine) {
+	return show(c, cmd, a, func(p *terminal.Page, r adminv2.RemovedMachine) {
 		p.Line(m.Name, " is no longer needed: ", terminal.Good("it may be switched off and erased"), ".")
-		r.printUnheard(p)
+		printUnheard(p, r)
 	})
 }
 
 // stageRemoval stages that a machine stores nothing any more. back are the roles that its nodes
 // have, none if there is nothing to move.
-func (c *client) stageRemoval(cmd *cobra.Command, m machine) (back []any, err error) {
-	l, err := fetch[clusterLayout](c, cmd, "GetClusterLayout", nil)
+func (c *client) stageRemoval(cmd *cobra.Command, m adminv2.Machine) (back []adminv2.RoleChange, err error) {
+	l, err := fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
 	if err != nil {
 		return nil, err
 	}
-	var out []any
+	var out []adminv2.RoleChange
 	for _, id := range m.Nodes {
 		for _, r := range l.Roles {
 			if full(r.ID) == full(id) && r.Capacity != nil {
-				back = append(back, map[string]any{"id": id, "zone": r.Zone, "capacity": r.Capacity, "tags": r.Tags, "service": r.Service})
+				back = append(back, adminv2.RoleChange{ID: id, Zone: &r.Zone, Capacity: r.Capacity, Tags: r.Tags, Service: r.Service})
 			}
 		}
-		out = append(out, map[string]any{"id": id, "remove": true}) // also a part that was only proposed
+		out = append(out, adminv2.RoleChange{ID: id, Remove: new(true)}) // also a part that was only proposed
 	}
 	if len(out) == 0 {
 		return nil, nil
 	}
-	_, err = c.post(cmd, "UpdateClusterLayout", nil, map[string]any{"roles": out})
+	_, err = c.post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Roles: out})
 	return back, err
 }
 
 // previewRemoval shows what the staged changes do, and returns the version that they make.
-func (c *client) previewRemoval(cmd *cobra.Command) (version int, err error) {
+func (c *client) previewRemoval(cmd *cobra.Command) (version uint64, err error) {
 	_, preview, err := c.foresee(cmd, 0)
 	if err != nil {
 		return 0, fmt.Errorf("%w. If too few machines would be left, let another one join first (hangar invite), or have fewer copies of everything (hangar layout config --copies)", err)
@@ -228,7 +206,7 @@ func (c *client) previewRemoval(cmd *cobra.Command) (version int, err error) {
 }
 
 // loseMachine locks a machine out at once, and has others take its place if there are any.
-func (c *client) loseMachine(cmd *cobra.Command, m machine, giveUp bool) error {
+func (c *client) loseMachine(cmd *cobra.Command, m adminv2.Machine, giveUp bool) error {
 	page := terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
 	switch {
 	case m.OnlyCopies > 0 && giveUp:
@@ -245,14 +223,14 @@ func (c *client) loseMachine(cmd *cobra.Command, m machine, giveUp bool) error {
 	if err := c.confirm(cmd, fmt.Sprintf("Lock %s out, for good?", m.Name)); err != nil {
 		return err
 	}
-	order := map[string]any{"machine": m.ID, "lost": true, "giveUp": giveUp}
+	order := adminv2.MachineRemoval{Machine: m.ID, Lost: true, GiveUp: giveUp}
 	a, err := c.post(cmd, "RemoveMachine", nil, order)
 	if err != nil {
 		return err
 	}
-	err = show(c, cmd, a, func(p *terminal.Page, r removedMachine) {
+	err = show(c, cmd, a, func(p *terminal.Page, r adminv2.RemovedMachine) {
 		p.Line(m.Name, " is ", terminal.Good("locked out"), ".")
-		r.printUnheard(p)
+		printUnheard(p, r)
 	})
 	if err != nil || m.OnlyCopies > 0 { // what is left can only be rescued
 		return err
@@ -261,7 +239,7 @@ func (c *client) loseMachine(cmd *cobra.Command, m machine, giveUp bool) error {
 }
 
 // replace has the layout go on without a machine that was locked out.
-func (c *client) replace(cmd *cobra.Command, m machine, order map[string]any) error {
+func (c *client) replace(cmd *cobra.Command, m adminv2.Machine, order adminv2.MachineRemoval) error {
 	if back, err := c.stageRemoval(cmd, m); err != nil || len(back) == 0 {
 		return err
 	}
@@ -273,7 +251,7 @@ func (c *client) replace(cmd *cobra.Command, m machine, order map[string]any) er
 	if err := c.confirm(cmd, "Copy what it stored to where it is to be from now on?"); err != nil {
 		return err
 	}
-	if _, err := c.post(cmd, "ApplyClusterLayout", nil, map[string]any{"version": version}); err != nil {
+	if _, err := c.post(cmd, "ApplyClusterLayout", nil, at(version)); err != nil {
 		return err
 	}
 	// The change may have to be told not to wait for the machine.
@@ -287,7 +265,7 @@ func (c *client) replace(cmd *cobra.Command, m machine, order map[string]any) er
 	return c.watch(cmd, version)
 }
 
-func (r *removedMachine) printUnheard(p *terminal.Page) {
+func printUnheard(p *terminal.Page, r adminv2.RemovedMachine) {
 	if len(r.Unheard) > 0 {
 		p.Line(terminal.Warn("Not reached: " + strings.Join(r.Unheard, ", ") + ". As soon as one of the others is reached there, it is locked out there, too."))
 	}

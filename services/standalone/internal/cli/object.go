@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 func objectCommand(c *client) *cobra.Command {
@@ -22,28 +23,18 @@ hangar bucket set BUCKET --versioning on`,
 	return cmd
 }
 
-type deletedPage struct {
-	Objects []struct {
-		Key      string    `json:"key"`
-		Deleted  time.Time `json:"deleted"`
-		Versions int64     `json:"versions"`
-		Bytes    int64     `json:"bytes"`
-	} `json:"objects"`
-	Next string `json:"next"`
-}
-
 // deletedPages calls visit for each page of deleted objects.
-func (c *client) deletedPages(cmd *cobra.Command, bucket, prefix string, visit func(deletedPage) error) error {
+func (c *client) deletedPages(cmd *cobra.Command, bucket, prefix string, visit func(adminv2.DeletedObjects) error) error {
 	_, b, err := c.bucket(cmd, bucket)
 	if err != nil {
 		return err
 	}
 	for after := ""; ; {
-		a, err := c.get(cmd, "ListDeletedObjects", url.Values{"bucketId": {b.ID}, "prefix": {prefix}, "after": {after}})
+		a, err := c.get(cmd, "ListDeletedObjects", url.Values{"bucketId": {string(b.ID)}, "prefix": {prefix}, "after": {after}})
 		if err != nil {
 			return err
 		}
-		var page deletedPage
+		var page adminv2.DeletedObjects
 		if err := a.Decode(&page); err != nil {
 			return err
 		}
@@ -63,8 +54,8 @@ func objectDeleted(c *client) *cobra.Command {
 		ValidArgsFunction: args(false, c.bucketNames),
 		Example:           "  hangar object deleted photos\n  hangar object deleted photos 2026/",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			all := deletedPage{}
-			err := c.deletedPages(cmd, args[0], prefixOf(args), func(page deletedPage) error {
+			all := adminv2.DeletedObjects{}
+			err := c.deletedPages(cmd, args[0], prefixOf(args), func(page adminv2.DeletedObjects) error {
 				all.Objects = append(all.Objects, page.Objects...)
 				return nil
 			})
@@ -95,10 +86,8 @@ they were deleted. Objects that are there stay as they are. The prefix "" is all
 			if err != nil {
 				return err
 			}
-			restored := struct {
-				Keys []string `json:"keys"`
-			}{Keys: []string{}}
-			err = c.deletedPages(cmd, args[0], args[1], func(page deletedPage) error {
+			restored := adminv2.Restored{Keys: []string{}}
+			err = c.deletedPages(cmd, args[0], args[1], func(page adminv2.DeletedObjects) error {
 				keys := make([]string, 0, len(page.Objects))
 				for _, o := range page.Objects {
 					if since == 0 || time.Since(o.Deleted) <= since {
@@ -108,11 +97,11 @@ they were deleted. Objects that are there stay as they are. The prefix "" is all
 				for len(keys) > 0 {
 					some := keys[:min(len(keys), 1000)]
 					keys = keys[len(some):]
-					a, err := c.post(cmd, "RestoreObjects", nil, map[string]any{"bucketId": b.ID, "keys": some})
+					a, err := c.post(cmd, "RestoreObjects", nil, adminv2.Restoration{BucketID: b.ID, Keys: some})
 					if err != nil {
 						return err
 					}
-					var done struct{ Keys []string }
+					var done adminv2.Restored
 					if err := a.Decode(&done); err != nil {
 						return err
 					}
@@ -132,18 +121,6 @@ they were deleted. Objects that are there stay as they are. The prefix "" is all
 	return cmd
 }
 
-type versionPage struct {
-	Versions []struct {
-		VersionID     string     `json:"versionId"`
-		Modified      time.Time  `json:"modified"`
-		DeleteMarker  bool       `json:"deleteMarker"`
-		Size          int64      `json:"size"`
-		LegalHold     bool       `json:"legalHold"`
-		RetainedUntil *time.Time `json:"retainedUntil"`
-	} `json:"versions"`
-	More bool `json:"more"`
-}
-
 func objectVersionList(c *client) *cobra.Command {
 	return &cobra.Command{
 		Use: "versions BUCKET KEY", Short: "List the versions of an object, newest first", Args: cobra.ExactArgs(2),
@@ -157,11 +134,11 @@ aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 			if err != nil {
 				return err
 			}
-			a, err := c.get(cmd, "ListObjectVersions", url.Values{"bucketId": {b.ID}, "key": {args[1]}})
+			a, err := c.get(cmd, "ListObjectVersions", url.Values{"bucketId": {string(b.ID)}, "key": {args[1]}})
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, page versionPage) {
+			return show(c, cmd, a, func(p *terminal.Page, page adminv2.Versions) {
 				t := terminal.NewTable("MODIFIED", "SIZE", "VERSION", "")
 				for _, v := range page.Versions {
 					size, note := terminal.Bytes(v.Size), ""

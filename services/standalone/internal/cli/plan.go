@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/plan"
 )
 
@@ -193,19 +194,19 @@ func parseNode(text string, number int) (n plan.Node, err error) {
 
 // present takes over the nodes of the cluster that is there.
 func (c *client) present(cmd *cobra.Command, to *plan.Cluster) error {
-	l, err := fetch[clusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
 	if err != nil {
 		return fmt.Errorf("%w\n(to plan a cluster that does not exist yet, name its nodes: hangar plan 4TB 4TB 8TB)", err)
 	}
-	health, err := fetch[clusterHealth](c, cmd, "GetClusterHealth", nil)
+	health, err := fetch[adminv2.ClusterHealth](c, cmd, "GetClusterHealth", nil)
 	if err != nil {
 		return err
 	}
 	stored := 0
 	for _, r := range l.Roles {
-		if r.Service != "meta" && r.Capacity != nil && *r.Capacity > 0 && r.StoredPartitions != nil {
+		if r.Service != "meta" && r.Capacity != nil && *r.Capacity > 0 {
 			to.Nodes = append(to.Nodes, plan.Node{Name: short(r.ID), Zone: r.Zone, Disks: []int64{*r.Capacity}})
-			stored += *r.StoredPartitions
+			stored += r.StoredPartitions
 		}
 	}
 	partitions := health.Partitions

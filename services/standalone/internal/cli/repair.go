@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
@@ -40,7 +42,7 @@ func repairCommand(c *client) *cobra.Command {
 		Example: "  hangar repair tables\n  hangar repair scrub start --wait\n  hangar repair blocks --node 8f3a",
 	}
 	for _, r := range repairs {
-		sub := repairOf(c, r.use, r.short, r.kind)
+		sub := repairOf(c, r.use, r.short, adminv2.RepairType{Kind: nodeapi.RepairKind(r.kind)})
 		if r.use == clearResyncQueue {
 			run := sub.RunE
 			sub.RunE = func(cmd *cobra.Command, args []string) error {
@@ -61,15 +63,15 @@ func repairCommand(c *client) *cobra.Command {
 		{"start", "Begin to read and check all blocks"}, {"pause", "Stop checking for now"},
 		{"resume", "Go on where it was paused"}, {"cancel", "Stop checking"},
 	} {
-		scrub.AddCommand(repairOf(c, s.use, s.short, map[string]string{"scrub": s.use}))
+		scrub.AddCommand(repairOf(c, s.use, s.short, adminv2.RepairType{Kind: nodeapi.RepairScrub, Scrub: s.use}))
 	}
 	cmd.AddCommand(scrub)
 	return cmd
 }
 
-func repairOf(c *client, use, short string, kind any) *cobra.Command {
+func repairOf(c *client, use, short string, kind adminv2.RepairType) *cobra.Command {
 	path := "hangar repair " + use
-	if _, ok := kind.(map[string]string); ok {
+	if kind.Kind == nodeapi.RepairScrub {
 		path = "hangar repair scrub " + use
 	}
 	cmd := &cobra.Command{
@@ -82,14 +84,14 @@ func repairOf(c *client, use, short string, kind any) *cobra.Command {
 		cmd.Flags().BoolVar(wait, "wait", false, "show the progress until it is done")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var before map[workerID]worker
+		var before map[workerID]adminv2.WorkerInfo
 		if *wait {
 			var err error
 			if before, _, err = c.atWork(cmd, nodes); err != nil {
 				return err
 			}
 		}
-		a, err := c.onAll(cmd, nodes, "LaunchRepairOperation", map[string]any{"repairType": kind})
+		a, err := c.onAll(cmd, nodes, "LaunchRepairOperation", adminv2.RepairOrder{RepairType: &kind})
 		if err != nil {
 			return err
 		}
@@ -110,24 +112,24 @@ func repairOf(c *client, use, short string, kind any) *cobra.Command {
 // workerID tells the workers of a cluster apart.
 type workerID struct {
 	node string
-	id   int64
+	id   uint64
 }
 
 // atWork lists the workers of nodes that have work at hand, and says why the others
 // do not answer.
-func (c *client) atWork(cmd *cobra.Command, nodes nodeQuery) (busy map[workerID]worker, silent map[string]string, err error) {
-	a, err := c.onAll(cmd, nodes, "ListWorkers", map[string]bool{"busyOnly": false, "errorOnly": false})
+func (c *client) atWork(cmd *cobra.Command, nodes nodeQuery) (busy map[workerID]adminv2.WorkerInfo, silent map[string]string, err error) {
+	a, err := c.onAll(cmd, nodes, "ListWorkers", adminv2.WhichWorkers{})
 	if err != nil {
 		return nil, nil, err
 	}
-	var m perNode[[]worker]
+	var m adminv2.PerNode[[]adminv2.WorkerInfo]
 	if err := a.Decode(&m); err != nil {
 		return nil, nil, err
 	}
-	busy = map[workerID]worker{}
+	busy = map[workerID]adminv2.WorkerInfo{}
 	for node, workers := range m.Success {
 		for _, w := range workers {
-			if w.State.works() {
+			if works(w.State) {
 				busy[workerID{node, w.ID}] = w
 			}
 		}
@@ -137,7 +139,7 @@ func (c *client) atWork(cmd *cobra.Command, nodes nodeQuery) (busy map[workerID]
 
 // awaitWorkers shows what the workers have to do that an order set to work, all
 // that work now and did not before, until they have done it.
-func (c *client) awaitWorkers(cmd *cobra.Command, nodes nodeQuery, before map[workerID]worker) error {
+func (c *client) awaitWorkers(cmd *cobra.Command, nodes nodeQuery, before map[workerID]adminv2.WorkerInfo) error {
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	mine := map[workerID]bool{}
 	for first, pause := true, 100*time.Millisecond; ; first, pause = false, min(2*pause, 2*time.Second) {
@@ -169,11 +171,11 @@ func (c *client) awaitWorkers(cmd *cobra.Command, nodes nodeQuery, before map[wo
 }
 
 // progressOf is a line for each worker, with a bar where it says how far it is.
-func progressOf(mine map[workerID]bool, busy map[workerID]worker) string {
+func progressOf(mine map[workerID]bool, busy map[workerID]adminv2.WorkerInfo) string {
 	var lines []string
 	for id := range mine {
 		w := busy[id]
-		line := w.bar() + "node " + short(id.node) + ": " + w.Name
+		line := workerBar(w) + "node " + short(id.node) + ": " + w.Name
 		for _, s := range []string{text(w.Progress), count(w.QueueLength)} {
 			if s != "" {
 				line += ", " + s
@@ -185,8 +187,8 @@ func progressOf(mine map[workerID]bool, busy map[workerID]worker) string {
 	return strings.Join(lines, "")
 }
 
-// bar draws a progress that is told in percent.
-func (w worker) bar() string {
+// workerBar draws a progress that is told in percent.
+func workerBar(w adminv2.WorkerInfo) string {
 	v, err := strconv.ParseFloat(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(text(w.Progress)), "%")), 64)
 	if err != nil {
 		return ""

@@ -11,18 +11,8 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
-
-type tokenInfo struct {
-	// ID is missing for the token of the configuration.
-	ID          *string    `json:"id"`
-	Name        string     `json:"name"`
-	Created     *time.Time `json:"created"`
-	Expiration  *time.Time `json:"expiration"`
-	Expired     bool       `json:"expired"`
-	Scope       []string   `json:"scope"`
-	SecretToken string     `json:"secretToken"`
-}
 
 func tokenCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
@@ -41,8 +31,9 @@ func tokenCreate(c *client) *cobra.Command {
 		Use: "create NAME", Short: "Create a token and print it, once", Args: cobra.ExactArgs(1),
 		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token create colleague --scope '*'",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := map[string]any{"name": args[0], "scope": scope}
-			if err := e.into(in, time.Now()); err != nil {
+			in := adminv2.TokenChange{Name: &args[0], Scope: &scope}
+			var err error
+			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
 			a, err := c.post(cmd, "CreateAdminToken", nil, in)
@@ -68,10 +59,10 @@ func tokenList(c *client) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, list []tokenInfo) {
+			return show(c, cmd, a, func(p *terminal.Page, list []adminv2.TokenInfo) {
 				t := terminal.NewTable("ID", "NAME", "CREATED", "STATE", "SCOPE")
 				for _, k := range list {
-					t.Row(k.id(), k.Name, created(p, k.Created), expires(p, k.Expiration, k.Expired), strings.Join(k.Scope, ", "))
+					t.Row(or(text(k.ID)), k.Name, created(p, k.Created), expires(p, k.Expiration, k.Expired), strings.Join(k.Scope, ", "))
 				}
 				p.Table(t)
 			})
@@ -79,18 +70,18 @@ func tokenList(c *client) *cobra.Command {
 	}
 }
 
-// id is what the token is called by, if it has one.
-func (t tokenInfo) id() string {
-	if t.ID == nil {
+// created says when a token was made; those of the configuration do not say.
+func created(p *terminal.Page, at *time.Time) string {
+	if at == nil {
 		return "-"
 	}
-	return *t.ID
+	return p.Since(*at)
 }
 
-func printToken(p *terminal.Page, k tokenInfo) {
+func printToken(p *terminal.Page, k adminv2.NewToken) {
 	t := terminal.NewTable()
 	t.Row(terminal.Strong("Token"), k.Name)
-	t.Row("ID", k.id())
+	t.Row("ID", or(text(k.ID)))
 	if k.SecretToken != "" {
 		t.Row("Secret", k.SecretToken)
 	}
@@ -148,7 +139,7 @@ func tokenRename(c *client) *cobra.Command {
 		Use: "rename TOKEN NAME", Short: "Give a token another name", Args: cobra.ExactArgs(2),
 		Example: "  hangar admin-token rename monitoring prometheus",
 	}, func(cmd *cobra.Command, id string, args []string) (adminclient.Answer, error) {
-		return c.post(cmd, "UpdateAdminToken", url.Values{"id": {id}}, map[string]any{"name": args[1]})
+		return c.post(cmd, "UpdateAdminToken", url.Values{"id": {id}}, adminv2.TokenChange{Name: &args[1]})
 	})
 }
 
@@ -160,14 +151,15 @@ func tokenSet(c *client) *cobra.Command {
 		Use: "set TOKEN", Short: "Change what a token opens, its name, or how long it is valid", Args: cobra.ExactArgs(1),
 		Example: "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
 	}, func(cmd *cobra.Command, id string, _ []string) (adminclient.Answer, error) {
-		in := map[string]any{}
+		in := adminv2.TokenChange{NeverExpires: e.never}
 		if name != "" {
-			in["name"] = name
+			in.Name = &name
 		}
 		if cmd.Flags().Changed("scope") {
-			in["scope"] = scope
+			in.Scope = &scope
 		}
-		if err := e.into(in, time.Now()); err != nil {
+		var err error
+		if in.Expiration, err = e.moment(time.Now()); err != nil {
 			return adminclient.Answer{}, err
 		}
 		return c.post(cmd, "UpdateAdminToken", url.Values{"id": {id}}, in)

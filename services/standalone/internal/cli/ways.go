@@ -4,18 +4,12 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
-
-// way is how blocks travel to a node.
-type way struct {
-	To     string `json:"to"`
-	Direct bool   `json:"direct"`
-	Why    string `json:"why"`
-}
 
 // printWays says how blocks travel between the processes, nodes that are reached
 // alike together.
-func printWays(p *terminal.Page, nodes []clusterNode) {
+func printWays(p *terminal.Page, nodes []adminv2.NodeStatus) {
 	for _, n := range nodes {
 		if !n.IsUp {
 			continue

@@ -8,14 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 )
-
-// zoneLimit is what background work may use of a zone's line.
-type zoneLimit struct {
-	Zone string `json:"zone"`
-	allowance.Line
-}
 
 func zoneCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
@@ -44,17 +39,17 @@ At some hours it may be another one, also 0 or off.`,
 				return err
 			}
 			if len(args) < 2 {
-				return show(c, cmd, a, func(p *terminal.Page, s clusterStatus) { printLimits(p, s.ZoneLimits, args...) })
+				return show(c, cmd, a, func(p *terminal.Page, s adminv2.ClusterStatus) { printLimits(p, s.ZoneLimits, args...) })
 			}
-			var s clusterStatus
+			var s adminv2.ClusterStatus
 			if err := a.Decode(&s); err != nil {
 				return err
 			}
-			limit := zoneLimit{Zone: args[0]}
-			if i := slices.IndexFunc(s.ZoneLimits, func(l zoneLimit) bool { return l.Zone == args[0] }); i >= 0 {
+			limit := adminv2.ZoneLimit{Zone: args[0]}
+			if i := slices.IndexFunc(s.ZoneLimits, func(l adminv2.ZoneLimit) bool { return l.Zone == args[0] }); i >= 0 {
 				limit = s.ZoneLimits[i]
 			}
-			if err := limit.change(args[1], hours, send, receive); err != nil {
+			if err := changeLimit(&limit, args[1], hours, send, receive); err != nil {
 				return wrong(err)
 			}
 			if limit.TimeZone = cmp.Or(timeZone, limit.TimeZone); limit.TimeZone == "" && len(hours) > 0 {
@@ -64,7 +59,7 @@ At some hours it may be another one, also 0 or off.`,
 			if err != nil {
 				return err
 			}
-			return show(c, cmd, a, func(p *terminal.Page, s clusterStatus) { printLimits(p, s.ZoneLimits, args[0]) })
+			return show(c, cmd, a, func(p *terminal.Page, s adminv2.ClusterStatus) { printLimits(p, s.ZoneLimits, args[0]) })
 		},
 	}
 	cmd.Flags().StringArrayVar(&hours, "hours", nil, "another rate at some hours, such as 01-06=40Mbit (repeatable)")
@@ -75,8 +70,8 @@ At some hours it may be another one, also 0 or off.`,
 	return cmd
 }
 
-// change sets one rate, or both.
-func (l *zoneLimit) change(rate string, hours []string, send, receive bool) error {
+// changeLimit sets one rate, or both.
+func changeLimit(l *adminv2.ZoneLimit, rate string, hours []string, send, receive bool) error {
 	to, err := allowance.ParseRate(rate, hours)
 	if err != nil {
 		return err
@@ -91,11 +86,11 @@ func (l *zoneLimit) change(rate string, hours []string, send, receive bool) erro
 }
 
 // printLimits tells the limits of zones, or of all.
-func printLimits(p *terminal.Page, all []zoneLimit, zones ...string) {
+func printLimits(p *terminal.Page, all []adminv2.ZoneLimit, zones ...string) {
 	none := true
 	for _, l := range all {
 		if len(zones) == 0 || slices.Contains(zones, l.Zone) {
-			l.print(p)
+			printLimit(p, l)
 			none = false
 		}
 	}
@@ -104,7 +99,7 @@ func printLimits(p *terminal.Page, all []zoneLimit, zones ...string) {
 	}
 }
 
-func (l zoneLimit) print(p *terminal.Page) {
+func printLimit(p *terminal.Page, l adminv2.ZoneLimit) {
 	send, receive := rateText(l.Send), rateText(l.Receive)
 	where := ""
 	if len(l.Send.Hours)+len(l.Receive.Hours) > 0 {

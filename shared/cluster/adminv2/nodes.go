@@ -1,4 +1,4 @@
-package wire
+package adminv2
 
 import (
 	"encoding/json"
@@ -89,6 +89,14 @@ func anyOf[T ~string](words []T) (out []any) {
 	return out
 }
 
+// MarshalJSON implements json.Marshaler.
+func (r RepairType) MarshalJSON() ([]byte, error) {
+	if r.Kind == nodeapi.RepairScrub {
+		return json.Marshal(map[string]string{"scrub": r.Scrub})
+	}
+	return json.Marshal(r.Kind)
+}
+
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *RepairType) UnmarshalJSON(b []byte) error {
 	var word nodeapi.RepairKind
@@ -110,4 +118,10 @@ func (r *RepairType) UnmarshalJSON(b []byte) error {
 // RepairOrder is the body of LaunchRepairOperation.
 type RepairOrder struct {
 	RepairType *RepairType `json:"repairType"`
+}
+
+// PerNode is the answer of an operation on several nodes, by the ids of the nodes.
+type PerNode[T any] struct {
+	Success map[string]T      `json:"success"`
+	Error   map[string]string `json:"error"`
 }

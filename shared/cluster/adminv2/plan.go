@@ -1,4 +1,4 @@
-package wire
+package adminv2
 
 import (
 	"math/bits"

@@ -1,0 +1,111 @@
+package adminv2
+
+import (
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+// ClusterHealth is the answer of GetClusterHealth.
+type ClusterHealth struct {
+	Status           string `json:"status"`
+	KnownNodes       int    `json:"knownNodes"`
+	ConnectedNodes   int    `json:"connectedNodes"`
+	StorageNodes     int    `json:"storageNodes"`
+	StorageNodesOK   int    `json:"storageNodesOk"`
+	StorageNodesUp   int    `json:"storageNodesUp"`
+	Partitions       int    `json:"partitions"`
+	PartitionsQuorum int    `json:"partitionsQuorum"`
+	PartitionsAllOK  int    `json:"partitionsAllOk"`
+	// Extensions.
+	Changing bool     `json:"layoutChanging"`
+	Readable bool     `json:"readable" jsonschema:"whether everything can be read, also if writes are refused"`
+	Reasons  []string `json:"reasons"`
+	Warnings []string `json:"warnings"`
+}
+
+// ClusterStatus is the answer of GetClusterStatus.
+type ClusterStatus struct {
+	LayoutVersion uint64       `json:"layoutVersion"`
+	Nodes         []NodeStatus `json:"nodes"`
+	Change        *ChangeJSON  `json:"change"` // an extension
+	// Warnings are an extension: what needs care although requests succeed.
+	Warnings []string `json:"warnings"`
+	// FeatureLevel is an extension, and so is what keeps it from rising.
+	FeatureLevel feature.Level `json:"featureLevel" jsonschema:"what every process of the cluster knows; features that need more are refused"`
+	Outdated     []string      `json:"outdated" jsonschema:"the processes that are to be upgraded before the feature level rises"`
+	// SealKeys are an extension.
+	SealKeys []string `json:"sealKeys" jsonschema:"the keys that gateways have encrypted objects with, by their names: without them those cannot be read"`
+	// ZoneLimits are an extension.
+	ZoneLimits []ZoneLimit `json:"zoneLimits" jsonschema:"what background work may send to and from zones; others are not limited"`
+}
+
+// NodeStatus is a node and its role.
+type NodeStatus struct {
+	ID            string        `json:"id"`
+	Service       string        `json:"service"`
+	Zone          string        `json:"zone,omitempty"`
+	Role          *AssignedRole `json:"role"`
+	Addr          *string       `json:"addr"`
+	Hostname      *string       `json:"hostname"`
+	GarageVersion *string       `json:"garageVersion" jsonschema:"the version of Garage whose API this is, and that of Hangar"`
+	// Version is an extension.
+	Version         string `json:"version,omitempty" jsonschema:"the version of Hangar"`
+	IsUp            bool   `json:"isUp"`
+	LastSeenSecsAgo *int64 `json:"lastSeenSecsAgo"`
+	Draining        bool   `json:"draining"`
+	// K2VAddr is an extension: where a gateway serves K2V.
+	K2VAddr string `json:"k2vAddr,omitempty"`
+	// PID and Dir are extensions: the process on that host, and where it keeps its data.
+	PID int    `json:"pid,omitempty"`
+	Dir string `json:"dataDir,omitempty"`
+	// Duty is an extension: serving, joining, leaving or none, for nodes that
+	// keep data. One that is leaving must not be switched off yet.
+	Duty              Duty       `json:"duty,omitempty"`
+	DataPartition     *FreeSpace `json:"dataPartition"`
+	MetadataPartition *FreeSpace `json:"metadataPartition"`
+	ResyncQueueLen    *int64     `json:"resyncQueueLen" jsonschema:"blocks that the node has yet to fetch or replace; null where it could not be asked"`
+	// Failing is an extension: why the node takes no writes.
+	Failing string `json:"failing,omitempty"`
+	// Ways is an extension: how blocks travel from this node to those that keep them.
+	Ways []Way `json:"ways,omitempty"`
+}
+
+// Way is how blocks travel to a node.
+type Way struct {
+	To     NodeID `json:"to"`
+	Direct bool   `json:"direct" jsonschema:"whether on connections of their own, not over NATS"`
+	Why    string `json:"why,omitempty" jsonschema:"why not directly"`
+}
+
+// AssignedRole is a role of the layout.
+type AssignedRole struct {
+	ID       string   `json:"id"`
+	Service  string   `json:"service"`
+	Zone     string   `json:"zone"`
+	Tags     []string `json:"tags"`
+	Capacity *int64   `json:"capacity"`
+}
+
+// FreeSpace is the room of a disk in bytes.
+type FreeSpace struct {
+	Available int64 `json:"available"`
+	Total     int64 `json:"total"`
+	// FileSystem is an extension: nodes with the same one share this room.
+	FileSystem string `json:"fileSystem,omitempty"`
+}
+
+// ClusterStatistics is the answer of GetClusterStatistics; what is not known is null.
+type ClusterStatistics struct {
+	Freeform            string `json:"freeform"`
+	BucketCount         *int   `json:"bucketCount"`
+	TotalObjectCount    *int64 `json:"totalObjectCount"`
+	TotalObjectBytes    *int64 `json:"totalObjectBytes"`
+	DataAvail           *int64 `json:"dataAvail"`
+	MetadataAvail       *int64 `json:"metadataAvail"`
+	IncompleteAvailInfo *bool  `json:"incompleteAvailInfo"`
+	// Extensions: what storage nodes hold, added up, so every copy counts, and how
+	// many could not be asked.
+	TableStats        []TableStats       `json:"tableStats"`
+	BlockManagerStats *BlockManagerStats `json:"blockManagerStats"`
+	BlockBytes        *int64             `json:"blockBytes"`
+	NodesNotCounted   int                `json:"nodesNotCounted"`
+}

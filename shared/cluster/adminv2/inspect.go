@@ -1,0 +1,37 @@
+package adminv2
+
+import (
+	"time"
+)
+
+// InspectedObject is the answer of InspectObject.
+type InspectedObject struct {
+	BucketID BucketID        `json:"bucketId"`
+	Key      string          `json:"key"`
+	Versions []ObjectVersion `json:"versions"`
+}
+
+// ObjectVersion is a version of an object, or an upload of one.
+type ObjectVersion struct {
+	UUID         string        `json:"uuid"`
+	Timestamp    time.Time     `json:"timestamp"`
+	Encrypted    bool          `json:"encrypted"`
+	Uploading    bool          `json:"uploading"`
+	Aborted      bool          `json:"aborted"`
+	DeleteMarker bool          `json:"deleteMarker"`
+	Inline       bool          `json:"inline"`
+	Size         *int64        `json:"size"`
+	ETag         *string       `json:"etag"`
+	Headers      [][2]string   `json:"headers"`
+	Blocks       []ObjectBlock `json:"blocks"`
+	// BlocksOmitted is an extension: how many more blocks there are.
+	BlocksOmitted int64 `json:"blocksOmitted,omitempty"`
+}
+
+// ObjectBlock is a block of an object.
+type ObjectBlock struct {
+	PartNumber int    `json:"partNumber"`
+	Offset     int64  `json:"offset"`
+	Hash       string `json:"hash"`
+	Size       int64  `json:"size"`
+}

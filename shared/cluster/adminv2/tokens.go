@@ -1,0 +1,35 @@
+package adminv2
+
+import (
+	"time"
+)
+
+// TokenInfo describes an admin token; those of the configuration have no id.
+type TokenInfo struct {
+	ID         *string    `json:"id"`
+	Created    *time.Time `json:"created"`
+	Name       string     `json:"name"`
+	Expiration *time.Time `json:"expiration"`
+	Expired    bool       `json:"expired"`
+	Scope      []string   `json:"scope"`
+}
+
+// NewToken is the answer of CreateAdminToken.
+type NewToken struct {
+	TokenInfo
+	// SecretToken is answered this once.
+	SecretToken string `json:"secretToken"`
+}
+
+// TokenChange is the body of CreateAdminToken and UpdateAdminToken.
+type TokenChange struct {
+	Name         *string    `json:"name,omitempty"`
+	Expiration   *time.Time `json:"expiration,omitempty"`
+	NeverExpires bool       `json:"neverExpires,omitempty"`
+	Scope        *[]string  `json:"scope,omitempty"`
+}
+
+// ConsoleLink is the answer of CreateConsoleLink.
+type ConsoleLink struct {
+	Path string `json:"path" jsonschema:"to be opened at the address of this API"`
+}
