@@ -193,7 +193,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	store := objects.New(g.deps.Rows, g.deps.Blocks, log, objects.Config{
 		InlineBytes: int64(g.cfg.InlineBytes), BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
-		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts,
+		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
 		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, While: g.deps.While,
 		Limits: g.limits, Buckets: g.buckets, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Now: g.deps.Now,
 	})
@@ -313,6 +313,11 @@ func (g *Gateway) attributes() error {
 
 // lifts reports whether every process can read that a legal hold was lifted.
 func (g *Gateway) lifts() bool { return g.deps.View().Cluster.Level >= feature.Holds }
+
+// replicas refuses replicas while some process cannot read their ids.
+func (g *Gateway) replicas() error {
+	return g.deps.View().Cluster.Require(feature.Replicas, "A replica")
+}
 
 // encryption refuses keys of clients while some process would take ciphertext for content.
 func (g *Gateway) encryption() error {

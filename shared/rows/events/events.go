@@ -3,6 +3,7 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -174,25 +175,26 @@ func (t *Teller) Deciding(decide func(*versions.Change) error) func(*versions.Ch
 			return err
 		}
 		latest := c.Latest()
+		made, content := c.New()
 		switch gone := c.Removed(); {
 		case t.on.Restored && latest != nil:
 			return t.made(latest, c.Content())
-		case c.Made() && !latest.Marker:
-			return t.made(latest, c.Content())
+		case c.Made() && !made.Marker:
+			return t.made(made, content)
 		case c.Made() || len(gone) > 0:
 			t.changes = nil
 			for i := range gone {
-				if !c.Made() || gone[i].Name() != latest.Name() { // else the marker took its place
+				if !c.Made() || gone[i].Name() != made.Name() { // else the marker took its place
 					t.changes = append(t.changes, t.change(t.gone(deletion)).of(&gone[i]))
 				}
 			}
 			if c.Made() {
-				t.changes = append(t.changes, t.change(t.gone(markerIsCreated)).of(latest))
+				t.changes = append(t.changes, t.change(t.gone(markerIsCreated)).of(made))
 			}
 		default:
 			t.changes = []Change{t.change(t.on.Event)}
-			if latest != nil {
-				t.changes[0] = t.changes[0].of(latest).sized(latest)
+			if h := cmp.Or(c.Altered(), latest); h != nil {
+				t.changes[0] = t.changes[0].of(h).sized(h)
 			}
 		}
 		return nil

@@ -39,9 +39,15 @@ type PageRef struct {
 	metaapi.Counters
 	// Newest and Oldest are the highest and lowest Serial.
 	Newest, Oldest uint64
-	// Null: the null version is there.
-	Null bool
+	// Null: the null version is there. UUIDs: versions are there that clients know by a UUID.
+	Null, UUIDs bool
 }
+
+// The bits that say what is under a page: append only.
+const (
+	hasNull = 1 << iota
+	hasUUIDs
+)
 
 // HistoryPage is a page of a History: versions, or other pages, newest first.
 type HistoryPage struct {
@@ -203,7 +209,7 @@ func (d *decoder) versions() []ObjectHead {
 	all := make([]ObjectHead, n)
 	for i := range all {
 		all[i] = d.version()
-		if d.err == nil && i > 0 && all[i].Serial >= all[i-1].Serial {
+		if d.err == nil && i > 0 && !all[i-1].Place().Above(all[i].Place()) {
 			d.fail("versions out of order")
 		}
 	}
@@ -218,11 +224,14 @@ func appendPages(b []byte, all []PageRef) []byte {
 		for _, n := range [...]uint64{uint64(p.Count), uint64(p.Bytes), p.Newest, p.Oldest} {
 			b = binary.AppendUvarint(b, n)
 		}
-		null := byte(0)
+		var has byte
 		if p.Null {
-			null = 1
+			has |= hasNull
 		}
-		b = append(b, null)
+		if p.UUIDs {
+			has |= hasUUIDs
+		}
+		b = append(b, has)
 	}
 	return b
 }
@@ -239,8 +248,9 @@ func (d *decoder) pages() []PageRef {
 		p.ID = d.id()
 		p.Count, p.Bytes = int64(d.uint(most)), int64(d.uint(most))
 		p.Newest, p.Oldest = d.uint(1<<64-1), d.uint(1<<64-1)
-		null := d.byte()
-		if p.Null = null == 1; null > 1 || d.err == nil && (p.Newest < p.Oldest || i > 0 && p.Newest >= all[i-1].Oldest) {
+		has := d.byte()
+		p.Null, p.UUIDs = has&hasNull != 0, has&hasUUIDs != 0
+		if has > hasNull|hasUUIDs || d.err == nil && (p.Newest < p.Oldest || i > 0 && p.Newest > all[i-1].Oldest) {
 			d.fail("a page of versions out of order")
 		}
 	}

@@ -2,18 +2,16 @@ package record
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // Attributes are what an object of a bucket without versions, locks and tags does not
 // have: all zero. They can change while the content stays.
 type Attributes struct {
-	// Serial orders the versions of an object: the latest has the highest. It is 0
-	// for an object from before its bucket had versions.
+	// Serial orders the versions of an object: the latest has the highest (see Place). It
+	// is 0 for an object from before its bucket had versions.
 	Serial uint64
 	// Named versions are known by an id of their own; any other is the null version.
 	Named bool
@@ -27,12 +25,24 @@ type Attributes struct {
 	Tags      Tags
 	// Readers are who may read the object besides those who have a right to.
 	Readers Readers
+	// Replica: the version is the copy of a version in another store.
+	Replica bool
+	// Given is the id that another store gave a Named version; zero if the id follows from
+	// Serial and Version.
+	Given VersionName
+	// Changed says when tags and locks were last changed.
+	Changed Stamps
 }
+
+// Stamps say when the attributes of a version were last changed, in microseconds since 1970;
+// 0 for never. Of two stores that changed an attribute, the later stamp wins.
+type Stamps struct{ Tags, Retention, Hold uint64 }
 
 // Own are the attributes that a version has by itself, without those that say where it
 // stands among others.
 func (a Attributes) Own() Attributes {
 	a.Serial, a.Named, a.Marker, a.Apart = 0, false, false, false
+	a.Replica, a.Given, a.Changed = false, VersionName{}, Stamps{}
 	return a
 }
 
@@ -128,7 +138,27 @@ const (
 // The bits of the other byte: append only.
 const (
 	isLifted = 1 << iota
+	isReplica
+	hasGivenID
+	hasUUID
+	hasStamps
 )
+
+// more is the other byte.
+func (a *Attributes) more() (more byte) {
+	for _, s := range [...]struct {
+		on  bool
+		bit byte
+	}{
+		{a.Hold == Lifted, isLifted}, {a.Replica, isReplica}, {a.Given.Serial != 0, hasGivenID},
+		{a.Given.IsUUID(), hasUUID}, {a.Changed != Stamps{}, hasStamps},
+	} {
+		if s.on {
+			more |= s.bit
+		}
+	}
+	return more
+}
 
 // appendVersion encodes h with its Attributes.
 func (h *ObjectHead) appendVersion(b []byte) []byte { return h.append(h.appendFields(b)) }
@@ -142,12 +172,13 @@ func (d *decoder) version() ObjectHead {
 
 func (a *Attributes) append(b []byte) []byte {
 	var state byte
+	more := a.more()
 	for _, s := range [...]struct {
 		on  bool
 		bit byte
 	}{
 		{a.Named, hasName}, {a.Marker, isMarker}, {a.Apart, isApart}, {a.Hold == Held, isHeld},
-		{a.Retention.Mode != Unlocked, isRetained}, {a.Tags != "", isTagged}, {a.Readers != Entitled, isShared}, {a.Hold == Lifted, hasMore},
+		{a.Retention.Mode != Unlocked, isRetained}, {a.Tags != "", isTagged}, {a.Readers != Entitled, isShared}, {more != 0, hasMore},
 	} {
 		if s.on {
 			state |= s.bit
@@ -163,8 +194,19 @@ func (a *Attributes) append(b []byte) []byte {
 	if state&isShared != 0 {
 		b = append(b, byte(a.Readers))
 	}
-	if state&hasMore != 0 {
-		b = append(b, isLifted)
+	if more != 0 {
+		b = append(b, more)
+	}
+	if more&hasGivenID != 0 {
+		b = append(b, a.Given.Unique[:]...)
+	}
+	if more&hasUUID != 0 {
+		b = append(b, a.Given.UUID[:]...)
+	}
+	if more&hasStamps != 0 {
+		for _, stamp := range [...]uint64{a.Changed.Tags, a.Changed.Retention, a.Changed.Hold} {
+			b = binary.AppendUvarint(b, stamp)
+		}
 	}
 	return b
 }
@@ -195,60 +237,28 @@ func (d *decoder) attributes() (a Attributes) {
 		}
 	}
 	if state&hasMore != 0 {
-		if more := d.byte(); more != isLifted || a.Hold == Held {
-			d.fail("unknown attributes %#x", more)
-		}
-		a.Hold = Lifted
+		d.moreAttributes(&a)
 	}
 	return a
 }
 
-// NullVersion is what clients call the version that has no id of its own.
-const NullVersion = "null"
-
-// uniqueBytes of a version's id are part of what clients know it by, and of the name
-// of its row: the same that its manifests begin with.
-const uniqueBytes = manifestPrefixBytes
-
-// VersionName is what clients know a version by, taken apart. The zero VersionName is
-// the null version.
-type VersionName struct {
-	// Serial is never 0 of a named version.
-	Serial uint64
-	Unique [uniqueBytes]byte
-}
-
-// Name returns what clients know the version by.
-func (h *ObjectHead) Name() (n VersionName) {
-	if h.Named {
-		n.Serial = h.Serial
-		copy(n.Unique[:], h.Version[:])
+// moreAttributes reads the other byte, and the attributes that the byte announces.
+func (d *decoder) moreAttributes(a *Attributes) {
+	more := d.byte()
+	if more&isLifted != 0 && a.Hold != Held {
+		a.Hold = Lifted
 	}
-	return n
-}
-
-// String is "null", or 32 hex digits that sort the newest version first.
-func (n VersionName) String() string {
-	if n.Serial == 0 {
-		return NullVersion
+	a.Replica = more&isReplica != 0
+	if more&hasGivenID != 0 {
+		a.Given.Serial = a.Serial
+		copy(a.Given.Unique[:], d.take(uniqueBytes))
+	} else if more&hasUUID != 0 {
+		a.Given.UUID = d.id()
 	}
-	return hex.EncodeToString(append(binary.BigEndian.AppendUint64(nil, ^n.Serial), n.Unique[:]...))
-}
-
-// maxSerial is above every Serial, which are microseconds since 1970: 52 bits last
-// until 2112.
-const maxSerial = 1 << 52
-
-// ParseVersionName reads what String wrote; false for what it never writes.
-func ParseVersionName(s string) (n VersionName, ok bool) {
-	if s == NullVersion {
-		return n, true
+	if more&hasStamps != 0 {
+		a.Changed = Stamps{Tags: d.uint(1<<64 - 1), Retention: d.uint(1<<64 - 1), Hold: d.uint(1<<64 - 1)}
 	}
-	id, err := object.ParseVersionID(s)
-	if err != nil || id.String() != s {
-		return n, false
+	if more == 0 || more != a.more() || !a.Named && !a.Given.IsNull() {
+		d.fail("unknown attributes %#x", more)
 	}
-	n.Serial = ^binary.BigEndian.Uint64(id[:])
-	copy(n.Unique[:], id[8:])
-	return n, n.Serial > 0 && n.Serial < maxSerial
 }

@@ -23,7 +23,12 @@ type Change struct {
 	object record.Object
 	older  [][]*page // as object.Older, which is made of it at the end
 
-	made     bool // Put was called
+	// made is the version that Put or Insert added, with its content; altered is the version
+	// whose attributes were changed.
+	made, altered *record.ObjectHead
+	content       []byte
+	replicated    bool
+
 	removed  []record.ObjectHead
 	obsolete []metaapi.RowKey
 	writes   []newRow
@@ -72,6 +77,14 @@ func (c *Change) Current() *record.ObjectHead {
 
 // Find returns a version, which is not to be changed. Errors: ErrNoSuchVersion.
 func (c *Change) Find(n record.VersionName) (*record.ObjectHead, error) {
+	h, err := c.find(n)
+	if own, ok := n.Unhyphenated(); ok && errors.Is(err, ErrNoSuchVersion) {
+		return c.find(own)
+	}
+	return h, err
+}
+
+func (c *Change) find(n record.VersionName) (*record.ObjectHead, error) {
 	if h := c.Latest(); h != nil && h.Name() == n {
 		return h, nil
 	}
@@ -109,13 +122,21 @@ func (c *Change) Put(head record.ObjectHead, content []byte) error {
 		}
 	}
 	c.retire()
-	c.made, c.exists, c.object.ObjectHead, c.object.Content = true, true, head, content
+	c.exists, c.object.ObjectHead, c.object.Content = true, head, content
+	c.made, c.content = &head, content
 	return nil
 }
 
-// Made reports whether there is a new version, the latest one. What it took the place of
-// counts as Removed too.
-func (c *Change) Made() bool { return c.made }
+// Made reports whether there is a new version. What it took the place of counts as Removed
+// too.
+func (c *Change) Made() bool { return c.made != nil }
+
+// New returns the new version and its content; nil if there is none. The new version is the
+// latest, unless it is a replica.
+func (c *Change) New() (*record.ObjectHead, []byte) { return c.made, c.content }
+
+// Altered is the version whose attributes were changed last; nil if there is none.
+func (c *Change) Altered() *record.ObjectHead { return c.altered }
 
 // Removed are the versions that go for good.
 func (c *Change) Removed() []record.ObjectHead { return c.removed }
@@ -136,13 +157,17 @@ func (c *Change) retire() {
 	if !c.exists {
 		return
 	}
-	old := c.object.ObjectHead
-	if !old.Apart && !old.Marker {
-		old.Apart = true
-		c.writes = append(c.writes, newRow{record.ContentOf(c.at.Bucket, c.at.Key, old.Version), record.NewContent(c.s.Now(), &old, c.object.Content)})
-	}
-	c.object.Recent = append([]record.ObjectHead{old}, c.object.Recent...)
+	c.setApart()
+	c.object.Recent = append([]record.ObjectHead{c.object.ObjectHead}, c.object.Recent...)
 	c.exists = false
+}
+
+// setApart gives the content of the latest version a row of its own.
+func (c *Change) setApart() {
+	if h := c.Latest(); h != nil && !h.Apart && !h.Marker {
+		h.Apart = true
+		c.writes = append(c.writes, newRow{record.ContentOf(c.at.Bucket, c.at.Key, h.Version), record.NewContent(c.s.Now(), h, c.object.Content)})
+	}
 }
 
 // ContentRow writes the row of a new version that is to be Apart.
@@ -172,15 +197,20 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 	if gone.Apart {
 		c.obsolete = append(c.obsolete, record.ContentOf(c.at.Bucket, c.at.Key, gone.Version))
 	}
-	if c.exists && gone.Version == c.object.Version {
+	return gone, c.detach(gone.Name())
+}
+
+// detach takes a version out of the list, and leaves its rows alone.
+func (c *Change) detach(n record.VersionName) error {
+	if c.exists && c.object.Name() == n {
 		c.exists, c.object.Content = false, nil
-		return gone, c.promote()
+		return c.promote()
 	}
 	if i := indexOf(c.object.Recent, n); i >= 0 {
 		c.object.Recent = slices.Delete(c.object.Recent, i, i+1)
-		return gone, nil
+		return nil
 	}
-	return gone, c.change(n, func(leaf *page, i int) { leaf.versions = slices.Delete(leaf.versions, i, i+1) })
+	return c.change(n, func(leaf *page, i int) { leaf.versions = slices.Delete(leaf.versions, i, i+1) })
 }
 
 // Alter changes the attributes of a version, but for those that say where it is.
@@ -195,6 +225,9 @@ func (c *Change) Alter(n record.VersionName, f func(*record.Attributes) error) e
 		return err
 	}
 	now.Serial, now.Named, now.Marker, now.Apart = found.Serial, found.Named, found.Marker, found.Apart
+	now.Replica, now.Given = found.Replica, found.Given
+	n, c.altered = found.Name(), new(*found)
+	c.altered.Attributes = now
 	if found == c.Latest() || indexOf(c.object.Recent, n) >= 0 {
 		found.Attributes = now
 		return nil

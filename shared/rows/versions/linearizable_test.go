@@ -2,6 +2,7 @@ package versions_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -27,7 +28,7 @@ import (
 // step is one operation on an object. Versions are told apart by what they were made as:
 // their names are not known of those whose answer was lost.
 type step struct {
-	verb string // put, remove, tag, lock, list, latest
+	verb string // put, replicate, remove, tag, lock, list, latest
 	id   string // made, removed or changed
 	// as is what the version is like from then on: its tag, or its lock.
 	as     string
@@ -79,6 +80,12 @@ func (s step) on(all []seen) (ok bool, next []seen) {
 	switch s.verb {
 	case "put":
 		return true, append([]seen{{id: s.id, tag: s.as}}, all...)
+	case "replicate": // below all that is put, in the order of the ids
+		i := slices.IndexFunc(all, func(k seen) bool { return strings.HasPrefix(k.id, "r") && k.id < s.id })
+		if i < 0 {
+			i = len(all)
+		}
+		return true, slices.Insert(all, i, seen{id: s.id, tag: s.as})
 	case "latest":
 		return slices.Equal(texts(all[:min(1, len(all))]), s.found), all
 	case "list":
@@ -203,7 +210,7 @@ func (p *player) play(ctx context.Context, steps int) {
 	}
 }
 
-// put makes a version, which may be a delete marker.
+// put makes a version, which may be a delete marker, and a replica of an old version.
 func (p *player) put(ctx context.Context) {
 	head, content := newVersion(true, "content")
 	as := tagged(p.r, &head.Attributes)
@@ -211,13 +218,19 @@ func (p *player) put(ctx context.Context) {
 		head.Marker, head.Size, content = true, 0, nil
 	}
 	head.Apart = !head.Marker && p.r.IntN(2) == 0
-	_ = p.do(p.client, step{verb: "put", id: short(&head), as: as}, func() ([]string, error) {
+	verb, add := "put", (*versions.Change).Put
+	if p.r.IntN(3) == 0 {
+		verb, add = "replicate", (*versions.Change).Insert
+		head.Replica, head.Apart, head.Given.UUID = true, !head.Marker, object.NewVersionID()
+		head.Serial = 1 + uint64(binary.BigEndian.Uint32(head.Version[:]))
+	}
+	_ = p.do(p.client, step{verb: verb, id: short(&head), as: as}, func() ([]string, error) {
 		if head.Apart {
 			if err := p.s.ContentRow(ctx, p.at, &head, content); err != nil {
 				return nil, fault.New(fault.Unavailable, "%v", err) // the object's row was not touched
 			}
 		}
-		_, err := p.s.Update(ctx, p.at, func(ch *versions.Change) error { return ch.Put(head, content) })
+		_, err := p.s.Update(ctx, p.at, func(ch *versions.Change) error { return add(ch, head, content) })
 		return nil, err
 	})
 }
@@ -298,7 +311,12 @@ func (p *player) remove(ch *versions.Change, one *record.ObjectHead, bypass bool
 	return err
 }
 
-func short(h *record.ObjectHead) string { return h.Version.String()[:8] }
+func short(h *record.ObjectHead) string {
+	if h.Replica {
+		return "r" + h.Version.String()[:8]
+	}
+	return h.Version.String()[:8]
+}
 
 func lockOf(h *record.ObjectHead) string {
 	switch {

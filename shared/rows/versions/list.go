@@ -9,8 +9,9 @@ import (
 )
 
 // List returns the versions of an object behind one of them, newest first, limit at most,
-// and whether there are more. All are of one state. Nil begins with the latest. So does
-// the null version if it is there no more: where it was cannot be told.
+// and whether there are more. All are of one state. After is a name or a place. Nil begins with
+// the latest. So do the null version and a UUID if they are there no more: where they were
+// cannot be told.
 func (s Store) List(ctx context.Context, at Location, after *record.VersionName, limit int) (all []record.ObjectHead, more bool, err error) {
 	all, err = untilThere(func() ([]record.ObjectHead, error) { return s.list(ctx, at, after, limit+1) })
 	if len(all) > limit {
@@ -28,12 +29,12 @@ func (s Store) list(ctx context.Context, at Location, after *record.VersionName,
 	if err != nil {
 		return nil, err
 	}
-	l := lister{s: s, ctx: ctx, at: at, below: ^uint64(0), limit: limit}
+	l := lister{s: s, ctx: ctx, at: at, below: record.VersionName{Serial: ^uint64(0)}, limit: limit}
 	if after != nil && after.Serial > 0 {
-		l.below = after.Serial
+		l.below = *after
 	} else if after != nil {
-		if null, err := c.Find(*after); err == nil {
-			l.below = null.Serial
+		if h, err := c.Find(*after); err == nil {
+			l.below = h.Place()
 		} else if !errors.Is(err, ErrNoSuchVersion) {
 			return nil, err
 		}
@@ -53,14 +54,14 @@ type lister struct {
 	s     Store
 	ctx   context.Context
 	at    Location
-	below uint64
+	below record.VersionName // a place
 	limit int
 	found []record.ObjectHead
 }
 
 func (l *lister) add(all ...record.ObjectHead) {
 	for _, h := range all {
-		if h.Serial < l.below && len(l.found) < l.limit {
+		if l.below.Above(h.Place()) && len(l.found) < l.limit {
 			l.found = append(l.found, h)
 		}
 	}
@@ -92,9 +93,9 @@ func (l *lister) walk(pages []*page) error {
 	return nil
 }
 
-// first is the first page that has something to list.
+// first is the first page that may have something to list.
 func (l *lister) first(pages []*page) int {
-	i := slices.IndexFunc(pages, func(p *page) bool { return p.Oldest < l.below })
+	i := slices.IndexFunc(pages, func(p *page) bool { return p.Oldest <= l.below.Serial })
 	if i < 0 {
 		return len(pages)
 	}

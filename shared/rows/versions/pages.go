@@ -60,11 +60,9 @@ func (s Store) load(ctx context.Context, at Location, pages ...*page) error {
 // search returns the pages from one of a list down to the one that has a version; nil
 // if none has.
 func (c *Change) search(list []*page, n record.VersionName) ([]*page, error) {
-	for _, p := range list {
-		if may := n.Serial == 0 && p.Null || n.Serial != 0 && p.Oldest <= n.Serial && n.Serial <= p.Newest; !may {
-			continue
-		}
-		if err := c.s.load(c.ctx, c.at, p); err != nil {
+	list = slices.DeleteFunc(slices.Clone(list), func(p *page) bool { return !p.mayHave(n) })
+	for i, p := range list {
+		if err := c.s.load(c.ctx, c.at, list[i:min(i+atOnce, len(list))]...); err != nil {
 			return nil, err
 		}
 		if indexOf(p.versions, n) >= 0 {
@@ -76,6 +74,20 @@ func (c *Change) search(list []*page, n record.VersionName) ([]*page, error) {
 		}
 	}
 	return nil, nil
+}
+
+// mayHave reports whether a version has to be looked for under p. A UUID may be under any page
+// that has UUIDs.
+func (p *page) mayHave(n record.VersionName) bool {
+	switch {
+	case p.changed: // its PageRef is out of date
+		return true
+	case n.IsUUID():
+		return p.UUIDs
+	case n.IsNull():
+		return p.Null
+	}
+	return p.Oldest <= n.Serial && n.Serial <= p.Newest
 }
 
 // change changes a page that has a version, at i.
@@ -157,7 +169,7 @@ func (c *Change) settlePages() {
 func (c *Change) spareVersions() []record.ObjectHead {
 	recent, size, kept := c.object.Recent, 0, 0
 	for i := range recent {
-		size += 1 + len(recent[i].Tags)/tagsListed
+		size += weight(&recent[i])
 		if size <= keptListed {
 			kept = i + 1
 		}
@@ -177,15 +189,19 @@ func (c *Change) fold(list int, p *page) {
 	c.older[list] = append([]*page{p}, c.older[list]...)
 }
 
-// settleList writes the changed pages of a list, those below first, and leaves empty ones
-// out.
+// settleList writes the changed pages of a list, those below first. It leaves empty pages out,
+// and splits pages that replicas have made too long.
 func (c *Change) settleList(list []*page) []*page {
-	kept := list[:0]
+	kept := make([]*page, 0, len(list))
 	for _, p := range list {
 		if p.changed {
 			p.pages = c.settleList(p.pages)
 			if len(p.versions)+len(p.pages) == 0 {
 				continue
+			}
+			if newer := p.split(); newer != nil {
+				c.write(newer)
+				kept = append(kept, newer)
 			}
 			c.write(p)
 		}
@@ -193,6 +209,24 @@ func (c *Change) settleList(list []*page) []*page {
 	}
 	return kept
 }
+
+// split cuts the newer half off a page that has too much; nil if the page has not.
+func (p *page) split() *page {
+	size := len(p.pages)
+	for i := range p.versions {
+		size += weight(&p.versions[i])
+	}
+	v, b := len(p.versions)/2, len(p.pages)/2
+	if size <= mostListed || v+b == 0 {
+		return nil
+	}
+	newer := &page{loaded: true, versions: p.versions[:v:v], pages: p.pages[:b:b]}
+	p.versions, p.pages = p.versions[v:], p.pages[b:]
+	return newer
+}
+
+// weight is how many elements of a list a version counts for.
+func weight(h *record.ObjectHead) int { return 1 + len(h.Tags)/tagsListed }
 
 // write gives a page a row.
 func (c *Change) write(p *page) {
@@ -202,7 +236,8 @@ func (c *Change) write(p *page) {
 	for i := range p.versions {
 		h := &p.versions[i]
 		p.include(record.PageRef{
-			Counters: metaapi.Counters{Count: 1, Bytes: h.Size}, Newest: h.Serial, Oldest: h.Serial, Null: !h.Named,
+			Counters: metaapi.Counters{Count: 1, Bytes: h.Size}, Newest: h.Serial, Oldest: h.Serial,
+			Null: !h.Named, UUIDs: h.Given.IsUUID(),
 		})
 	}
 	for _, below := range p.pages {
@@ -219,7 +254,8 @@ func (p *page) include(r record.PageRef) {
 	if p.Count == 0 {
 		p.Newest = r.Newest
 	}
-	p.Counters, p.Oldest, p.Null = p.Plus(r.Counters), r.Oldest, p.Null || r.Null
+	p.Counters, p.Oldest = p.Plus(r.Counters), r.Oldest
+	p.Null, p.UUIDs = p.Null || r.Null, p.UUIDs || r.UUIDs
 }
 
 func refsOf(pages []*page) []record.PageRef {

@@ -181,7 +181,8 @@ func (s Store) version(ctx context.Context, at Location, name record.VersionName
 	case f.Marker:
 		return f, nil
 	}
-	if contentErr == nil && content.Value == nil { // it may have been written since
+	// The row may have been written since. An id that another store gave names no row.
+	if contentErr == nil && content.Value == nil || !head.Given.IsNull() {
 		content, contentErr = s.Rows.Get(ctx, record.ContentOf(at.Bucket, at.Key, head.Version))
 	}
 	if contentErr != nil {

@@ -81,7 +81,7 @@ func (w *world) put(named, marker bool) {
 		return c.Put(head, content)
 	})
 	if !named {
-		w.want = slices.DeleteFunc(w.want, func(k known) bool { return k.name.Serial == 0 })
+		w.want = slices.DeleteFunc(w.want, func(k known) bool { return k.name.IsNull() })
 	}
 	w.want = append(history{{name: out.Latest.Name(), marker: marker, content: content}}, w.want...)
 }
@@ -277,7 +277,7 @@ func TestLocked(t *testing.T) {
 // TestAloneKeepsAll gives each attribute there is a value: what a version has by itself goes
 // with it into a backup, and what says where it stands among others stays behind.
 func TestAloneKeepsAll(t *testing.T) {
-	place := []string{"Serial", "Named", "Marker", "Apart"}
+	place := []string{"Serial", "Named", "Marker", "Apart", "Replica", "Given", "Changed"}
 	tags, err := record.PackTags([]record.Tag{{Key: "a", Value: "b"}})
 	if err != nil {
 		t.Fatal(err)

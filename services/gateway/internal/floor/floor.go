@@ -171,6 +171,14 @@ func (s *store) info(at objects.Location) (objects.Info, error) {
 	return objects.Info{Location: at, Size: n, Length: n, Modified: s.began, ETag: "d41d8cd98f00b204e9800998ecf8427e"}, nil
 }
 
+func (s *store) AlterReplica(_ context.Context, at objects.Location, _ objects.Replica, _ objects.Attributes) (objects.Info, error) {
+	return s.info(at)
+}
+
+func (s *store) DeleteReplica(ctx context.Context, at objects.Location, _ objects.Replica, _ bool) (objects.Deleted, error) {
+	return s.Delete(ctx, at, objects.WriteConditions{})
+}
+
 func (s *store) Alter(_ context.Context, at objects.Location, _ objects.Alteration) (objects.Info, error) {
 	return s.info(at)
 }

@@ -38,6 +38,11 @@ type Store interface {
 	// Alter changes the attributes of an object, or of a version of it. Errors:
 	// ErrLocked.
 	Alter(ctx context.Context, at Location, to Alteration) (Info, error)
+	// AlterReplica gives a version the tags and locks that its original has got since.
+	AlterReplica(ctx context.Context, at Location, r Replica, with Attributes) (Info, error)
+	// DeleteReplica repeats a deletion in another store: it adds the delete marker that r
+	// describes, or removes that version for good. Errors: ErrLocked.
+	DeleteReplica(ctx context.Context, at Location, r Replica, marker bool) (Deleted, error)
 	// List lists objects of a bucket.
 	List(ctx context.Context, in ListInput) (Listing, error)
 	// ListVersions lists all versions of the objects of a bucket, delete markers
@@ -139,6 +144,8 @@ type Info struct {
 	Attributes
 	// Sealed says that Hangar encrypted the content with a key of its own.
 	Sealed bool
+	// Replica says that the version came from another store, by replication.
+	Replica bool
 	// SourceVersionID is that of the version that a copy was made of.
 	SourceVersionID string
 	// Latest says that there is no newer version. DeleteMarker: this is no object but
@@ -175,10 +182,14 @@ type WriteConditions struct {
 	// changed, else the write fails with errSourceChanged. With newTags its tags may have.
 	source  *record.ObjectHead
 	newTags bool
+	// replica is no condition: it says that the write is of a replica.
+	replica *Replica
 }
 
 // IsZero reports whether there is no condition.
-func (c WriteConditions) IsZero() bool { return c == WriteConditions{Bypass: c.Bypass} }
+func (c WriteConditions) IsZero() bool {
+	return c == WriteConditions{Bypass: c.Bypass, replica: c.replica}
+}
 
 // Body is the content of a Put or part. Its Reader must return an error, not
 // io.EOF, when the content is truncated, and when a signature, checksum or
@@ -206,6 +217,8 @@ type PutInput struct {
 	Secret *clientkey.Key
 	// Modified is when the original of a copy from another store was written; zero for now.
 	Modified time.Time
+	// Replica, when set, makes the object a replica. Errors: ErrOtherVersion.
+	Replica *Replica
 }
 
 // ReadConditions are those of GET and HEAD and of copy sources (RFC 9110,
@@ -323,6 +336,8 @@ type CreateUploadInput struct {
 	Initiator string
 	// Secret is the key of the client's to encrypt the parts with; each comes with it again.
 	Secret *clientkey.Key
+	// Replica, when set, has the id and the stamps of the replica that the parts are to be.
+	Replica *Replica
 }
 
 // PartInput is one part.
@@ -381,6 +396,8 @@ type CompleteInput struct {
 	Secret *clientkey.Key
 	// Modified is as in PutInput.
 	Modified time.Time
+	// Replica has the time and the ETag of a replica, whose upload cannot end without.
+	Replica *Replica
 }
 
 // ListPartsInput asks for a page of parts.

@@ -114,6 +114,7 @@ func (s *Service) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 		head = *found
 		return c.Alter(head.Name(), func(a *record.Attributes) error {
 			err := to.apply(a, s.now())
+			s.stamp(at, a, to)
 			head.Attributes = *a
 			return err
 		})

@@ -166,6 +166,9 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 		info, err := s.repeated(in, f)
 		return info, nil, err
 	}
+	if f.madeOf(in.Upload) && f.head.Replica { // of other parts
+		return Info{}, nil, noSuchUpload(in.Upload)
+	}
 	var as cipher
 	// Without checksums there is nothing that needs a client's key.
 	if held.Metadata.Lock == "" || in.Secret != nil || held.Head.Checksum != record.NoChecksum {
@@ -181,12 +184,24 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 	if err != nil {
 		return Info{}, nil, err
 	}
+	if err := s.completeReplica(&in, &head); err != nil {
+		return Info{}, nil, err
+	}
+	sent := head
 	head, row, err := s.row(in.Location, as, head, body)
 	if err != nil {
 		return Info{}, nil, err
 	}
 	// The parts have been counted, and go.
-	if err := s.writeObject(ctx, in.Location, &head, row, 0, in.If); err != nil {
+	err = s.writeObject(ctx, in.Location, &head, row, 0, in.If)
+	if errors.Is(err, errCopied) {
+		for _, p := range parts {
+			unused = append(unused, p.Manifest.ID)
+		}
+		info, err := s.again(ctx, in.Location, &sent, in.Replica)
+		return info, unused, err
+	}
+	if err != nil {
 		return Info{}, nil, err
 	}
 	return s.fullInfo(s.made(in.Location, &head), head, body), unused, nil

@@ -61,6 +61,7 @@ func (s *Service) headInfo(at Location, h record.ObjectHead) Info {
 		ETag:      tag,
 		Sealed:    h.Seal != record.SealID{},
 		Checksum:  Checksum{Algorithm: algorithms[h.Checksum], Composite: h.Composite},
+		Replica:   h.Replica,
 		PartCount: h.Parts,
 		Length:    h.Size,
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 // listedAtOnce is how many objects of a page are asked for their versions at once.
@@ -52,7 +53,13 @@ func (s *Service) restOfVersions(ctx context.Context, in ListVersionsInput) (out
 	}
 	at := Location{Bucket: in.Bucket, Key: in.AfterKey}
 	heads, more, err := s.versions.List(ctx, at.object(), &after, in.Limit)
-	s.add(&out, at, heads, false)
+	first := false
+	if err == nil && after.Serial == 0 && len(heads) > 0 { // the list may have begun anew
+		var latest *versions.Found
+		latest, err = s.versions.Latest(ctx, at.object())
+		first = latest != nil && latest.Version == heads[0].Version
+	}
+	s.add(&out, at, heads, first)
 	out.More = more
 	return out, err
 }
@@ -65,6 +72,9 @@ func (s *Service) add(l *VersionListing, at Location, heads []record.ObjectHead,
 		info.Latest, info.DeleteMarker = first && i == 0, heads[i].Marker
 		l.Versions = append(l.Versions, info)
 		l.NextKey, l.NextVersion = at.Key, at.VersionID
+		if heads[i].Given.IsUUID() { // the next page begins here even if this version is deleted
+			l.NextVersion = heads[i].Place().String()
+		}
 	}
 }
 

@@ -17,6 +17,13 @@ import (
 // durable the object's row; so after a crash the object is the old one or the new one,
 // and what was written for nothing is collected.
 func (s *Service) Put(ctx context.Context, in PutInput) (Info, error) {
+	if in.Replica != nil {
+		return s.putReplica(ctx, in)
+	}
+	return s.put(ctx, in)
+}
+
+func (s *Service) put(ctx context.Context, in PutInput) (Info, error) {
 	if err := checkNew(in.Key, in.Metadata); err != nil {
 		return Info{}, err
 	}
@@ -141,7 +148,7 @@ func (s *Service) newHead(in PutInput, c cipher, v object.VersionID, size int64)
 		return record.ObjectHead{}, sum, err
 	}
 	attributes, err := s.stored(in.Attributes)
-	return record.ObjectHead{
+	head := record.ObjectHead{
 		Attributes:   attributes,
 		Version:      v,
 		Size:         size,
@@ -149,7 +156,12 @@ func (s *Service) newHead(in PutInput, c cipher, v object.VersionID, size int64)
 		MD5:          newETag(in.Body, c),
 		Checksum:     algorithm,
 		StorageClass: in.Metadata.StorageClass,
-	}, sum, err
+	}
+	if r := in.Replica; r != nil {
+		head.Attributes = r.name(attributes)
+		r.date(&head)
+	}
+	return head, sum, err
 }
 
 // written is when a new object counts as written: now, unless it is a copy from another
@@ -191,6 +203,9 @@ func (s *Service) writeObject(ctx context.Context, at Location, head *record.Obj
 		return err
 	}
 	defer leave()
+	if cond.replica != nil {
+		return s.insert(ctx, at, head, body, cond)
+	}
 	if s.versioning(at.Bucket) == Unversioned {
 		err = s.replace(ctx, at, objectValue(*head, body), head.Version, cond)
 		if !errors.Is(err, errGuarded) {

@@ -78,6 +78,8 @@ type Config struct {
 	// Lifts says whether it may be remembered yet that a legal hold was lifted; nil means
 	// always.
 	Lifts func() bool
+	// Replicas says whether versions may be replicas yet, and have stamps; nil means always.
+	Replicas func() error
 	// Encryption says whether content may be encrypted with keys of clients yet; nil means
 	// always.
 	Encryption func() error

@@ -40,6 +40,12 @@ func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (objec
 	if err != nil {
 		return object.VersionID{}, err
 	}
+	if in.Replica != nil {
+		if err := s.takesReplicas(in.Location); err != nil {
+			return object.VersionID{}, err
+		}
+		attributes = in.Replica.name(attributes)
+	}
 	head := record.UploadHead{
 		Started: s.startTime(), Initiator: in.Initiator, Checksum: algorithm, FullObject: in.FullObject,
 	}

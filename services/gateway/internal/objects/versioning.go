@@ -115,30 +115,44 @@ func wordVersion(at Location, err error) error {
 // read: so it costs no further round trip, neither now nor when it is replaced.
 func (s *Service) putVersion(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions, mode Versioning) error {
 	head.Named = mode == Enabled
-	head.Apart = head.Named
-	if s.cfg.Retention != nil && head.Named && head.Retention.Mode == record.Unlocked {
+	if head.Apart = head.Named; head.Named {
+		s.retain(at, head)
+	}
+	return s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error { return c.Put(*head, body) })
+}
+
+// retain gives a new version the retention of its bucket, unless the version has its own.
+func (s *Service) retain(at Location, head *record.ObjectHead) {
+	if s.cfg.Retention != nil && head.Retention.Mode == record.Unlocked {
 		head.Retention = s.cfg.Retention(at.Bucket, s.now())
 	}
+}
+
+// addVersion has add make head a version of the object, if cond holds, and completes head.
+func (s *Service) addVersion(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions, add func(*versions.Change) error) error {
+	var made *record.ObjectHead
 	var writing sync.WaitGroup
 	var failed error
 	if head.Apart {
 		writing.Go(func() { failed = s.versions.ContentRow(ctx, at.object(), head, body) })
 	}
-	out, err := s.change(ctx, at, func(c *versions.Change) error {
+	_, err := s.change(ctx, at, func(c *versions.Change) error {
 		if err := s.check(cond, at.Key, c.Row); err != nil {
 			return err
 		}
 		if writing.Wait(); failed != nil {
 			return failed
 		}
-		return c.Put(*head, body)
+		err := add(c)
+		made, _ = c.New()
+		return err
 	})
 	writing.Wait()
 	if err == nil {
-		*head = *out.Latest
+		*head = *made
 		return nil
 	}
-	if head.Apart && !fault.Is(err, fault.Indeterminate) {
+	if head.Apart && !errors.Is(err, errArrived) && !fault.Is(err, fault.Indeterminate) {
 		clean, done := cleanupContext(ctx)
 		defer done()
 		s.logCleanup(ctx, "the content of a version that was not made stays; the repair of versions removes it",

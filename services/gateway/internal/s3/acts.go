@@ -80,13 +80,21 @@ func lists(c *caller) bool {
 // that begins an object.
 var additions = map[string][]addition{
 	putAction: {
-		{"`x-amz-tagging`, or tags that a copy takes along", putTagging, func(c *caller) bool { return c.header(hdrTagging) != "" && !c.takesTags() }},
+		{"`x-amz-tagging`, or tags that a copy takes along", putTagging, func(c *caller) bool {
+			return c.header(hdrTagging) != "" && !c.takesTags() && !c.replicates()
+		}},
 		{"`x-amz-acl` or `x-amz-grant-…`, unless nobody else is let in", "PutObjectAcl", lists},
 		{"`x-amz-object-lock-mode`", putRetention, told(hdrLockMode, "")},
 		{"`x-amz-object-lock-legal-hold: ON`", putHold, told(hdrLegalHold, "OFF")},
+		{"a replica", replicateObject, (*caller).replicates},
+		{"a replica with tags, in place of `s3:PutObjectTagging`", replicateTags, (*caller).replicatesTags},
 	},
-	"GetObjectAttributes": {{"always", "GetObject", func(*caller) bool { return true }}},
-	"DeleteObject":        {{"`If-Match` with an ETag", "GetObject", told("If-Match", "*")}},
+	"CompleteMultipartUpload": {{"a replica", replicateObject, (*caller).replicates}},
+	"GetObjectAttributes":     {{"always", "GetObject", func(*caller) bool { return true }}},
+	"DeleteObject": {
+		{"`If-Match` with an ETag", "GetObject", told("If-Match", "*")},
+		{"a replicated deletion", replicateDelete, (*caller).replicates},
+	},
 	"CreateBucket": {
 		{"`x-amz-acl` or `x-amz-grant-…`, unless nobody else is let in", "PutBucketAcl", lists},
 		{"`x-amz-bucket-object-lock-enabled: true`", "PutObjectLockConfiguration", told(hdrLockBucket, "false")},
@@ -117,8 +125,12 @@ func (c *caller) also() (more []access.Act) {
 		of = putAction
 	}
 	for _, a := range additions[of] {
+		need := c.route.need
+		if strings.HasPrefix(a.op, "Replicate") { // who may only write must not make up history
+			need = access.Lift
+		}
 		if a.asked(c) {
-			more = append(more, c.own.act(a.op, c.route.need))
+			more = append(more, c.own.act(a.op, need))
 		}
 	}
 	return more

@@ -12,7 +12,9 @@ import (
 // ask is what the request wants of its bucket, as policies judge it: see additions.
 func (c *caller) ask() access.Ask {
 	c.own = &subject{c: c, at: c.at, etag: c.headerFact("if-match")}
-	c.own.version, c.own.named = c.query.lookup("versionId")
+	if !c.replicatesMarker() { // which deletes no version
+		c.own.version, c.own.named = c.query.lookup("versionId")
+	}
 	act := c.own.act(c.route.op, c.route.need)
 	return access.Ask{
 		Bucket: c.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts, Each: c.route.each, Also: c.also(),

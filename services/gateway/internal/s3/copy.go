@@ -124,8 +124,14 @@ func (c *caller) sourceHidden(err error) error {
 }
 
 func (a *API) copyObject(c *call) (*httpd.Response, error) {
+	replica, err := c.replica()
+	if err != nil {
+		return nil, err
+	}
+	if replica != nil {
+		return a.alterReplica(c, replica)
+	}
 	in := objects.CopyInput{Target: c.location(), SourceIf: c.sourceConditions(), Secret: c.secret, SourceSecret: c.sourceSecret}
-	var err error
 	if in.Source, err = a.copied(c); err != nil {
 		return nil, err
 	}
@@ -154,18 +160,22 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 		if err != nil {
 			return nil, c.sourceHidden(ofMarker(err))
 		}
-		x := newXML()
-		x.root("CopyObjectResult")
-		x.time("LastModified", info.Modified)
-		x.etag(info.ETag)
-		x.elSum(info.Checksum, true)
-		x.close("CopyObjectResult")
-		resp := x.respond(c.request)
-		resp.Set(hdrVersion, info.VersionID)
-		resp.Set(hdrFromVersion, info.SourceVersionID)
-		c.tellExpiry(resp, &info)
-		return resp, nil
+		return copyResult(c, &info), nil
 	})
+}
+
+func copyResult(c *call, info *objects.Info) *httpd.Response {
+	x := newXML()
+	x.root("CopyObjectResult")
+	x.time("LastModified", info.Modified)
+	x.etag(info.ETag)
+	x.elSum(info.Checksum, true)
+	x.close("CopyObjectResult")
+	resp := x.respond(c.request)
+	resp.Set(hdrVersion, info.VersionID)
+	resp.Set(hdrFromVersion, info.SourceVersionID)
+	c.tellExpiry(resp, info)
+	return resp
 }
 
 // copyMetadata settles what is said about the copy: the source's words, or the

@@ -108,6 +108,7 @@ var sentinels = []webapi.Sentinel{
 	{objects.ErrConflict, code("ConditionalRequestConflict", http.StatusConflict, "The conditional request cannot succeed due to a conflicting operation against this resource.")},
 	{objects.ErrBadDigest, badDigest},
 	{objects.ErrLocked, locked},
+	{objects.ErrOtherVersion, replicaConflict},
 	{seal.ErrNoKey, code("KMS.NotFoundException", http.StatusBadRequest, "A key is missing that the object is encrypted with.")},
 }
 

@@ -72,6 +72,10 @@ func (a *API) attributes(c *call) (with objects.Attributes, err error) {
 	if err != nil {
 		return with, badArgument(hdrLockUntil, until, "The retain until date must be provided in ISO 8601 format")
 	}
+	if r, known := modes[mode]; known && c.replicates() && t.After(time.Unix(0, 0)) { // the retention may have ended
+		with.Retention = objects.Retention{Mode: r.Mode, Until: t.UTC().Truncate(time.Millisecond)}
+		return with, nil
+	}
 	with.Retention, err = a.retention(mode, t, hdrLockUntil, until)
 	return with, err
 }

@@ -214,6 +214,7 @@ func TestAdditionsAreJudged(t *testing.T) {
 		"s3:GetObject": {"If-Match", `"x"`}, "s3:PutBucketAcl": {"X-Amz-Acl", "public-read"}, "s3:PutBucketTagging": {tags},
 		"s3:PutBucketObjectLockConfiguration": {"X-Amz-Bucket-Object-Lock-Enabled", "true"}, "s3:PutBucketVersioning": {"X-Amz-Bucket-Object-Lock-Enabled", "true"},
 		"s3:PutBucketOwnershipControls": {"X-Amz-Object-Ownership", "ObjectWriter"},
+		"s3:ReplicateObject":            replicaOf(1), "s3:ReplicateTags": replicaOf(1, "X-Amz-Tagging", "a=b"), "s3:ReplicateDelete": replicaOf(1),
 	}
 	e := start(t, setup{})
 	for _, a := range s3.Additions() {

@@ -29,6 +29,9 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 		return nil, err
 	}
 	in := objects.CreateUploadInput{Location: c.location(), Metadata: meta, Attributes: with, Initiator: c.identity.KeyID, Secret: c.secret}
+	if in.Replica, err = c.replica(); err != nil {
+		return nil, err
+	}
 	if in.Checksum, in.FullObject, err = c.uploadChecksum(); err != nil {
 		return nil, err
 	}
@@ -194,6 +197,9 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 		return nil, err
 	}
 	if in.Modified, err = c.sourceTime(); err != nil {
+		return nil, err
+	}
+	if in.Replica, err = c.replica(); err != nil {
 		return nil, err
 	}
 	// Checksums in the headers are about the object, not about this body.

@@ -46,7 +46,11 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	if err := c.checkLength(); err != nil {
 		return nil, err
 	}
-	if c.unpacks() {
+	replica, err := c.replica()
+	if err != nil {
+		return nil, err
+	}
+	if c.unpacks() && replica == nil {
 		return a.unpack(c)
 	}
 	meta, err := c.metadata()
@@ -57,7 +61,7 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.identity.Payload.Proven() {
+	if !c.identity.Payload.Proven() && replica == nil { // MinIO sends no checksum over TLS
 		if err := c.checkSummed(&with); err != nil {
 			return nil, err
 		}
@@ -74,7 +78,9 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := a.Store.Put(c.ctx, objects.PutInput{Location: c.location(), Body: body, Metadata: meta, Attributes: with, If: cond, Secret: c.secret, Modified: written})
+	info, err := a.Store.Put(c.ctx, objects.PutInput{
+		Location: c.location(), Body: body, Metadata: meta, Attributes: with, If: cond, Secret: c.secret, Modified: written, Replica: replica,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -126,6 +132,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	describeObject(resp, &info)
 	c.tellExpiry(resp, &info)
 	c.tellAttributes(resp, &info)
+	c.tellReplica(resp, &info)
 	if in.PartNumber > 0 && info.PartCount > 0 {
 		resp.Set(hdrPartCount, strconv.Itoa(info.PartCount))
 	}
@@ -237,18 +244,31 @@ func replaceField(resp *httpd.Response, f httpd.Field) {
 	resp.Header = append(resp.Header, f)
 }
 
-func (a *API) deleteObject(c *call) (*httpd.Response, error) {
+// remove deletes what the request names.
+func (a *API) remove(c *call) (done objects.Deleted, err error) {
 	cond, err := c.writeConditions()
 	if err != nil {
-		return nil, err
+		return done, err
 	}
 	if cond.IfNoneMatchAny {
-		return nil, unfitCondition("If-None-Match")
+		return done, unfitCondition("If-None-Match")
+	}
+	switch replica, err := c.replica(); {
+	case err != nil:
+		return done, err
+	case replica != nil && !cond.IsZero():
+		return done, fail(invalidRequest, "A replicated deletion takes no conditions.")
+	case replica != nil:
+		return a.deleteReplica(c, replica)
 	}
 	if cond.Bypass, err = c.bypass(); err != nil {
-		return nil, err
+		return done, err
 	}
-	done, err := a.Store.Delete(c.ctx, c.location(), cond)
+	return a.Store.Delete(c.ctx, c.location(), cond)
+}
+
+func (a *API) deleteObject(c *call) (*httpd.Response, error) {
+	done, err := a.remove(c)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,11 @@ func (c *call) occasion(ctx context.Context) context.Context {
 	if len(c.bucket.Notifications) == 0 {
 		return ctx
 	}
+	event := eventOf[c.route.op]
+	if c.route.op == "CopyObject" && c.replicates() { // which makes no version
+		event = events.TaggingPut
+	}
 	return events.On(ctx, &events.Occasion{
-		Event: eventOf[c.route.op], Key: c.identity.KeyID, Address: c.facts.Source().String(), Request: c.req.ID,
+		Event: event, Key: c.identity.KeyID, Address: c.facts.Source().String(), Request: c.req.ID,
 	})
 }

@@ -11,10 +11,11 @@ import (
 const hdrSourceTime = "x-minio-source-mtime"
 
 // sourceTime is when the object counts as written that a request makes, zero for now. Only
-// owners of the bucket are heard, as lifecycle rules go by that time.
+// owners of the bucket are heard, as lifecycle rules go by that time; not whoever has a link of
+// theirs.
 func (c *caller) sourceTime() (time.Time, error) {
 	value := c.header(hdrSourceTime)
-	if value == "" || !c.admission.May(access.Ask{Bucket: c.at.bucket, Key: c.at.key, Need: access.Own, Action: "s3:ReplicateObject", Facts: c.own.fact}) {
+	if value == "" || c.identity.Presigned || !c.admission.May(access.Ask{Bucket: c.at.bucket, Key: c.at.key, Need: access.Own, Action: "s3:ReplicateObject", Facts: c.own.fact}) {
 		return time.Time{}, nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, value)

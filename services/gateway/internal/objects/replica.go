@@ -1,0 +1,300 @@
+package objects
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
+)
+
+// Replica is what another store says of a version that it replicates: see docs/adr/0042.
+type Replica struct {
+	// ID is the version's id in both stores.
+	ID record.VersionName
+	// Modified is when the original was written.
+	Modified time.Time
+	// Order is the original's serial, for an ID that has none; 0 takes Modified.
+	Order uint64
+	// ETag is the original's, without quotes; empty if the store does not say.
+	ETag    string
+	Changed record.Stamps
+	versions.Warrant
+	// MayPurge says that the sender may remove versions, though it asks for a delete marker.
+	MayPurge bool
+}
+
+// ErrOtherVersion says that the object has another version under the id of a replica.
+var ErrOtherVersion = versions.ErrOtherVersion
+
+// What ends the write of a replica that the object has already.
+var (
+	// errCopied: the new copy is not needed.
+	errCopied = errors.New("the object has this version")
+	// errArrived: the object has this very copy, from an attempt whose answer was lost.
+	errArrived = errors.New("the object has this copy")
+)
+
+// name makes attributes those of the replica.
+func (r *Replica) name(a record.Attributes) record.Attributes {
+	a.Replica, a.Named, a.Given, a.Serial, a.Changed = true, !r.ID.IsNull(), r.ID, r.ID.Serial, r.Changed
+	return a
+}
+
+// date gives a replica, which has its name, the time and the ETag of its original. The ETag
+// of encrypted content does not follow from the content. An ETag that tells of other parts
+// than the replica has cannot be kept.
+func (r *Replica) date(h *record.ObjectHead) {
+	h.Modified = r.Modified.Truncate(time.Millisecond).UTC()
+	if h.Serial == 0 {
+		h.Serial = r.Order
+	}
+	if h.Serial == 0 {
+		h.Serial = uint64(max(r.Modified.UnixMicro(), 1))
+	}
+	if md5, parts, ok := parseETag(r.ETag); ok && parts == h.Parts {
+		h.MD5 = md5
+	}
+}
+
+// parseETag reads what etag wrote.
+func parseETag(text string) (md5 [16]byte, parts int, ok bool) {
+	digits, count, _ := strings.Cut(text, "-")
+	sum, err := hex.DecodeString(digits)
+	if err != nil || len(sum) != len(md5) {
+		return md5, 0, false
+	}
+	parts, _ = strconv.Atoi(count) // the comparison below refuses what is no number
+	return [16]byte(sum), parts, etag([16]byte(sum), parts) == text
+}
+
+// takesReplicas refuses replicas where they would replace other versions, or be misread.
+func (s *Service) takesReplicas(at Location) error {
+	if err := checkKey(at.Key); err != nil {
+		return err
+	}
+	if s.versioning(at.Bucket) != Enabled {
+		return invalid("Replicas need a bucket with versioning enabled.")
+	}
+	if s.cfg.Replicas != nil {
+		return s.cfg.Replicas()
+	}
+	return nil
+}
+
+// putReplica stores a replica. A version that is sent again takes no room, so a full bucket
+// does not refuse it.
+func (s *Service) putReplica(ctx context.Context, in PutInput) (Info, error) {
+	if err := s.takesReplicas(in.Location); err != nil {
+		return Info{}, err
+	}
+	if in.Secret != nil {
+		return Info{}, invalid("A replica cannot be encrypted with a key of the client.")
+	}
+	in.If.replica = in.Replica
+	info, refusal := s.put(ctx, in)
+	copied := errors.Is(refusal, errCopied)
+	if !copied && !fault.Is(refusal, fault.QuotaExceeded) {
+		return info, refusal
+	}
+	attributes, err := s.stored(in.Attributes)
+	if err != nil {
+		return Info{}, err
+	}
+	head := record.ObjectHead{Size: in.Body.Size(), Attributes: in.Replica.name(attributes)}
+	if copied {
+		head.MD5 = in.Body.MD5()
+	}
+	in.Replica.date(&head)
+	if info, err = s.again(ctx, in.Location, &head, in.Replica); err != nil && !copied {
+		return Info{}, refusal
+	}
+	return info, err
+}
+
+// completeReplica makes head a replica, if its upload began as that of a replica.
+func (s *Service) completeReplica(in *CompleteInput, head *record.ObjectHead) error {
+	switch {
+	case !head.Replica:
+		return nil
+	case in.Replica == nil:
+		return fault.New(fault.Denied, "Only replication can complete the upload of a replica.")
+	}
+	in.If.replica = in.Replica
+	in.Replica.date(head)
+	return s.takesReplicas(in.Location)
+}
+
+// insert adds a replica to the versions of its object, and completes head. Errors: errCopied.
+func (s *Service) insert(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions) error {
+	head.Apart = true
+	s.retain(at, head)
+	var arrived record.ObjectHead
+	err := s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error {
+		found, err := c.Original(head)
+		switch {
+		case err != nil:
+			return err
+		case found == nil:
+			return c.Insert(*head, body)
+		case found.Version != head.Version:
+			return errCopied
+		}
+		arrived = *found
+		return errArrived
+	})
+	if errors.Is(err, errArrived) {
+		*head, err = arrived, nil
+	}
+	return err
+}
+
+// again answers a replica that the object has already: the content stays, and the version
+// takes newer tags and locks. sent is not sealed.
+func (s *Service) again(ctx context.Context, at Location, sent *record.ObjectHead, r *Replica) (Info, error) {
+	return s.merge(ctx, at, sent.Attributes, r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
+		found, err := c.Original(sent)
+		if err != nil {
+			return nil, err
+		}
+		if found == nil {
+			return nil, fault.New(fault.Unavailable, "version %s of %q was deleted meanwhile", sent.Name(), at.Key)
+		}
+		have, err := s.etag(found)
+		if err == nil && (found.Marker || found.Size != sent.Size || have != r.ETag && have != etag(sent.MD5, sent.Parts)) {
+			err = otherVersion(at, sent.Name())
+		}
+		return found, err
+	})
+}
+
+func otherVersion(at Location, id record.VersionName) error {
+	return fault.Wrap(fault.Conflict, ErrOtherVersion, "version %s of %q", id, at.Key)
+}
+
+// merge gives the version that find chooses the tags and locks that another store changed later.
+func (s *Service) merge(ctx context.Context, at Location, theirs record.Attributes, w versions.Warrant, find func(*versions.Change) (*record.ObjectHead, error)) (Info, error) {
+	var head record.ObjectHead
+	_, err := s.change(ctx, at, func(c *versions.Change) error {
+		found, err := find(c)
+		if err != nil {
+			return err
+		}
+		head = *found
+		changed, err := c.Merge(head.Name(), theirs, w)
+		if err == nil && !changed {
+			err = errNothing
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, errNothing) {
+		return Info{}, err
+	}
+	return s.headInfo(s.made(at, &head), head), nil
+}
+
+// AlterReplica implements Store.
+func (s *Service) AlterReplica(ctx context.Context, at Location, r Replica, with Attributes) (Info, error) {
+	if err := s.takesReplicas(at); err != nil {
+		return Info{}, err
+	}
+	theirs, err := s.stored(with)
+	if err != nil {
+		return Info{}, err
+	}
+	leave, err := s.admit(at.Bucket)
+	if err != nil {
+		return Info{}, err
+	}
+	defer leave()
+	at.VersionID = r.ID.String()
+	return s.merge(ctx, at, r.name(theirs), r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
+		found, err := altered(c, at)
+		if err == nil && r.ID.IsNull() && !r.sameTime(found) {
+			err = noSuchVersion(at) // the null version here is another version
+		}
+		return found, err
+	})
+}
+
+func (r *Replica) sameTime(h *record.ObjectHead) bool {
+	return h.Modified.Equal(r.Modified.Truncate(time.Millisecond))
+}
+
+// DeleteReplica implements Store.
+func (s *Service) DeleteReplica(ctx context.Context, at Location, r Replica, marker bool) (Deleted, error) {
+	if err := s.takesReplicas(at); err != nil {
+		return Deleted{}, err
+	}
+	leave, err := s.admit(at.Bucket)
+	if err != nil {
+		return Deleted{}, err
+	}
+	defer leave()
+	done := Deleted{VersionID: r.ID.String()}
+	_, err = s.change(ctx, at, func(c *versions.Change) error {
+		found, err := c.Find(r.ID)
+		if err != nil && !errors.Is(err, versions.ErrNoSuchVersion) {
+			return err
+		}
+		done.Marker = marker || found != nil && found.Marker
+		switch {
+		case marker && !r.purges(found):
+			return r.mark(c, at)
+		case found == nil, r.ID.IsNull() && !found.Replica && !r.sameTime(found): // no copy of theirs
+			return errNothing
+		case marker && !r.MayPurge:
+			return fault.New(fault.Denied, "Access Denied")
+		}
+		_, err = c.Withdraw(r.ID, r.Warrant)
+		return err
+	})
+	if errors.Is(err, errNothing) {
+		err = nil
+	}
+	return done, err
+}
+
+// purges reports whether the request for a delete marker means that the marker is to go. MinIO
+// asks for both in the same words, but for the time: that of the marker, or of its removal.
+func (r *Replica) purges(found *record.ObjectHead) bool {
+	return found != nil && found.Marker && r.ID.Serial == 0 && r.Order == 0 && r.Modified.Truncate(time.Millisecond).After(found.Modified)
+}
+
+// mark adds the replica of a delete marker. Errors: errNothing, the object has the marker.
+func (r *Replica) mark(c *versions.Change, at Location) error {
+	head := record.ObjectHead{Version: object.NewVersionID(), Attributes: r.name(record.Attributes{Marker: true})}
+	r.date(&head)
+	switch found, err := c.Original(&head); {
+	case err != nil:
+		return err
+	case found == nil:
+		return c.Insert(head, nil)
+	case !found.Marker:
+		return otherVersion(at, r.ID)
+	}
+	return errNothing
+}
+
+// stamp notes when an alteration changed a version, for stores that have a copy of the version.
+func (s *Service) stamp(at Location, a *record.Attributes, to Alteration) {
+	if !s.versioning(at.Bucket).Told() || s.cfg.Replicas != nil && s.cfg.Replicas() != nil {
+		return
+	}
+	now := uint64(s.cfg.Now().UnixMicro())
+	if to.Tags != nil {
+		a.Changed.Tags = max(now, a.Changed.Tags+1)
+	}
+	if to.Retention != nil {
+		a.Changed.Retention = max(now, a.Changed.Retention+1)
+	}
+	if to.Hold != nil {
+		a.Changed.Hold = max(now, a.Changed.Hold+1)
+	}
+}

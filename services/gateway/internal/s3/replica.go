@@ -1,0 +1,179 @@
+package s3
+
+import (
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/access"
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// Other stores replicate into a bucket by MinIO's protocol: the usual requests, with the id of
+// the version and these headers. See docs/adr/0042.
+const (
+	hdrReplicates     = "x-minio-source-replication-request"
+	hdrReplicaCheck   = "x-minio-source-replication-check"
+	hdrSourceETag     = "x-minio-source-etag"
+	hdrSourceMarker   = "x-minio-source-deletemarker"
+	hdrSourceOrder    = "x-hangar-source-order"
+	hdrTagsStamp      = "x-minio-source-replication-tagging-timestamp"
+	hdrRetentionStamp = "x-minio-source-replication-retention-timestamp"
+	hdrHoldStamp      = "x-minio-source-replication-legalhold-timestamp"
+	hdrReplicaStatus  = "x-amz-replication-status"
+	// sourceSealedKey ends the name of the header that comes with content which MinIO sends
+	// encrypted.
+	sourceSealedKey = "x-minio-replication-server-side-encryption-sealed-key"
+)
+
+// The acts of replication. Owners of a bucket may do them, and whoever a policy allows to.
+const (
+	replicateObject = "ReplicateObject"
+	replicateTags   = "ReplicateTags"
+	replicateDelete = "ReplicateDelete"
+)
+
+var (
+	replicaConflict = code("ReplicaConflict", http.StatusConflict, "The object has another version with this id.")
+	replicaChecked  = code("ReplicationPermissionCheck", http.StatusBadRequest, "The key may replicate. Nothing was written, as the request only asked for a check.")
+)
+
+// replicaTimesEnd is when the times of replicas end: version ids have room for some years more.
+var replicaTimesEnd = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// replicates reports whether the request repeats a change in another store.
+func (c *caller) replicates() bool {
+	switch c.route.op {
+	case putAction, "CopyObject", "CreateMultipartUpload", "CompleteMultipartUpload", "DeleteObject":
+		return strings.EqualFold(c.header(hdrReplicates), "true")
+	}
+	return false
+}
+
+// replicatesTags reports whether a replica may change tags.
+func (c *caller) replicatesTags() bool {
+	return c.replicates() && (c.route.op == "CopyObject" || c.header(hdrTagging) != "" || c.header(hdrTagsStamp) != "")
+}
+
+// replicatesMarker reports whether the request brings a delete marker, rather than removing a version.
+func (c *caller) replicatesMarker() bool {
+	return c.route.op == "DeleteObject" && c.replicates() && strings.EqualFold(c.header(hdrSourceMarker), "true")
+}
+
+// replica reads what the request says of the original; nil if the request does not replicate.
+func (c *call) replica() (*objects.Replica, error) {
+	id, named := c.query.lookup("versionId")
+	switch replicates := c.replicates(); {
+	case !replicates && named && c.route.op != "DeleteObject":
+		return nil, badArgument("versionId", id, "This operation does not accept a version-id.")
+	case !replicates:
+		return nil, nil
+	case c.identity.Presigned: // whoever has the link could add the headers
+		return nil, fail(accessDenied, "A presigned link cannot replicate.")
+	case c.header(hdrReplicaCheck) != "":
+		return nil, fail(replicaChecked, "")
+	case !named && c.route.op != "CompleteMultipartUpload":
+		return nil, badArgument("versionId", id, "A replica needs the id of its version.")
+	case c.header(sourceSealedKey) != "" || c.header(metaPrefix+sourceSealedKey) != "" || c.secret != nil:
+		return nil, fail(notImplemented, "Objects that are encrypted with a key of the client (SSE-C) cannot be replicated to Hangar.")
+	}
+	r := &objects.Replica{ETag: unquote(c.header(hdrSourceETag))}
+	r.ID, _ = record.ParseVersionName(id) // see checkVersion
+	if err := c.replicaTimes(r); err != nil {
+		return nil, err
+	}
+	var err error
+	r.Bypass, err = c.bypass()
+	r.Lift = c.admission.May(c.asking(c.own, putHold, access.Lift))
+	return r, err
+}
+
+// replicaTimes reads when the original was written and changed.
+func (c *call) replicaTimes(r *objects.Replica) (err error) {
+	if r.Modified, err = c.replicaTime(hdrSourceTime); err != nil {
+		return err
+	}
+	if op := c.route.op; r.Modified.IsZero() && (op == putAction || op == "CompleteMultipartUpload" || c.replicatesMarker()) {
+		return badArgument(hdrSourceTime, "", "A replica needs the time of its original.")
+	}
+	if text := c.header(hdrSourceOrder); text != "" {
+		if r.Order, err = strconv.ParseUint(text, 10, 64); err != nil || r.Order >= uint64(replicaTimesEnd.UnixMicro()) {
+			return badArgument(hdrSourceOrder, text, "The order must be a time before 2100, in microseconds since 1970")
+		}
+	}
+	if r.ID.Serial >= uint64(replicaTimesEnd.UnixMicro()) {
+		return badArgument("versionId", r.ID.String(), "Invalid version id specified")
+	}
+	for header, stamp := range map[string]*uint64{hdrTagsStamp: &r.Changed.Tags, hdrRetentionStamp: &r.Changed.Retention, hdrHoldStamp: &r.Changed.Hold} {
+		t, err := c.replicaTime(header)
+		if err != nil {
+			return err
+		}
+		if !t.IsZero() {
+			*stamp = uint64(t.UnixMicro())
+		}
+	}
+	return nil
+}
+
+// replicaTime reads a time of the other store, whose clock may be ahead; zero if there is none.
+func (c *call) replicaTime(header string) (time.Time, error) {
+	value := c.header(header)
+	if value == "" {
+		return time.Time{}, nil
+	}
+	t, err := time.Parse(time.RFC3339Nano, value)
+	if err != nil || !t.IsZero() && (t.Before(time.Unix(0, 0)) || !t.Before(replicaTimesEnd)) {
+		return t, badArgument(header, value, "The time must be in the ISO 8601 format, after 1970 and before 2100")
+	}
+	return t, nil
+}
+
+// alterReplica answers the copy of a version onto itself, by which a store sends changed tags
+// and locks.
+func (a *API) alterReplica(c *call, r *objects.Replica) (*httpd.Response, error) {
+	from, version, err := copySource(c.header(hdrCopySource))
+	if err != nil {
+		return nil, err
+	}
+	if from.bucket != c.at.bucket || from.key != c.at.key || version != r.ID.String() || c.takesTags() {
+		return nil, fail(invalidRequest, "Replication copies a version only onto itself, with the tagging directive REPLACE.")
+	}
+	with, err := a.attributes(c)
+	if err != nil {
+		return nil, err
+	}
+	info, err := a.Store.AlterReplica(c.ctx, c.location(), *r, with)
+	if err != nil {
+		return nil, ofMarker(err)
+	}
+	c.sealed.Store(info.Sealed)
+	return copyResult(c, &info), nil
+}
+
+// deleteReplica adds the replica of a delete marker, or removes a version as its store did.
+func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error) {
+	marker := c.replicatesMarker()
+	if marker {
+		r.MayPurge = c.admission.May(c.asking(&subject{c: c.caller, at: c.at, version: r.ID.String(), named: true}, "DeleteObject", access.Write))
+	}
+	return a.Store.DeleteReplica(c.ctx, c.location(), *r, marker)
+}
+
+// tellReplica adds what stores ask of a version before they replicate it.
+func (c *caller) tellReplica(resp *httpd.Response, info *objects.Info) {
+	if info.Replica {
+		resp.Set(hdrReplicaStatus, "REPLICA")
+	}
+	if len(info.Tags) > 0 && c.header(hdrTagDirective) == "ACCESS" && c.may("GetObjectTagging") {
+		tags := url.Values{}
+		for _, t := range info.Tags {
+			tags.Set(t.Key, t.Value)
+		}
+		resp.Set(hdrTagging, tags.Encode())
+	}
+}

@@ -1,0 +1,255 @@
+package versions
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// A replica is the copy of a version in another store, under the id and at the time that the
+// version has there: see docs/adr/0042.
+
+// ErrOtherVersion says that the id or the place of a replica is taken by another version.
+var ErrOtherVersion = errors.New("the object has another version with this id")
+
+// Replicated reports whether the change repeats a change in another store.
+func (c *Change) Replicated() bool { return c.replicated }
+
+// Original returns the version that a replica would be a second copy of; nil if the object
+// has none. Null versions, which have no id, are told apart by time and size.
+func (c *Change) Original(replica *record.ObjectHead) (*record.ObjectHead, error) {
+	name := replica.Name()
+	if name.IsNull() {
+		name = standIn(replica)
+	}
+	found, err := c.Find(name)
+	if errors.Is(err, ErrNoSuchVersion) && name == standIn(replica) { // here it may be the null version still
+		if found, err = c.Find(record.VersionName{}); err == nil && !sameNull(found, replica) {
+			return nil, nil
+		}
+	}
+	if errors.Is(err, ErrNoSuchVersion) {
+		return nil, nil
+	}
+	return found, err
+}
+
+func sameNull(a, b *record.ObjectHead) bool {
+	return a.Modified.Equal(b.Modified) && a.Size == b.Size && a.Marker == b.Marker
+}
+
+// standIn is the id that a null version gets when it meets a newer null version. Every store
+// computes the same id.
+func standIn(h *record.ObjectHead) record.VersionName {
+	n := record.VersionName{Serial: h.Serial}
+	facts := binary.BigEndian.AppendUint64(nil, uint64(h.Modified.UnixMilli()))
+	facts = binary.BigEndian.AppendUint64(facts, uint64(h.Size))
+	if h.Marker {
+		facts = append(facts, 1)
+	}
+	sum := sha256.Sum256(facts)
+	copy(n.Unique[:], sum[:])
+	return n
+}
+
+// Insert adds a replica where its Serial and id say, and removes nothing. The object must not
+// have its Original, and unless the replica is a delete marker it is Apart and ContentRow has
+// been written. Errors: Conflict (ErrOtherVersion).
+func (c *Change) Insert(head record.ObjectHead, content []byte) error {
+	null, nullContent, err := c.takeNull(head.Named)
+	if err != nil {
+		return err
+	}
+	if null != nil {
+		if !head.Named {
+			older := &head
+			if standIn(&head).Above(standIn(null)) {
+				older = null
+			}
+			older.Named, older.Given = true, standIn(older)
+		}
+		if err := c.place(*null, nullContent); err != nil {
+			return err
+		}
+	}
+	c.made, c.content, c.replicated = &head, content, true
+	return c.place(head, content)
+}
+
+// takeNull detaches the null version if the version may have to move for a replica, and
+// returns it, with its content if that is in the object's row; else nil.
+// An object from before its bucket had versions gets the Serial of its
+// time, at which other stores list it, and stays below the versions that replaced it here.
+func (c *Change) takeNull(namedReplica bool) (_ *record.ObjectHead, content []byte, err error) {
+	if namedReplica && c.oldest() > 0 {
+		return nil, nil, nil
+	}
+	c.setApart()
+	found, err := c.Find(record.VersionName{})
+	if errors.Is(err, ErrNoSuchVersion) {
+		return nil, nil, nil
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	null := *found
+	if found == c.Latest() {
+		content = c.object.Content
+	}
+	err = c.detach(null.Name())
+	if null.Serial == 0 {
+		null.Serial = max(min(uint64(null.Modified.UnixMicro()), c.oldest()-1), 1)
+	}
+	return &null, content, err
+}
+
+// oldest is the lowest Serial of the object; the highest number if there is no version.
+func (c *Change) oldest() uint64 {
+	low := ^uint64(0)
+	if c.exists {
+		low = c.object.Serial
+	}
+	low = lowest(low, c.object.Recent, nil)
+	for _, list := range c.older {
+		low = lowest(low, nil, list)
+	}
+	return low
+}
+
+func lowest(low uint64, all []record.ObjectHead, pages []*page) uint64 {
+	for i := range all {
+		low = min(low, all[i].Serial)
+	}
+	for _, p := range pages {
+		if p.changed {
+			low = lowest(low, p.versions, p.pages)
+		} else {
+			low = min(low, p.Oldest)
+		}
+	}
+	return low
+}
+
+// place puts a version into the list.
+func (c *Change) place(h record.ObjectHead, content []byte) error {
+	at := h.Place()
+	if !c.exists || at.Above(c.object.Place()) {
+		c.retire()
+		c.exists, c.object.ObjectHead, c.object.Content = true, h, content
+		return nil
+	}
+	if at == c.object.Place() {
+		return otherVersion(&h)
+	}
+	into := &c.object.Recent
+	for pages := slices.Concat(c.older...); len(pages) > 0 && !reaches(*into, at); {
+		p, err := c.pageFor(pages, at)
+		if err != nil {
+			return err
+		}
+		c.rewrite(p)
+		into, pages = &p.versions, p.pages
+	}
+	i := slices.IndexFunc(*into, func(v record.ObjectHead) bool { return !v.Place().Above(at) })
+	if i < 0 {
+		i = len(*into)
+	} else if (*into)[i].Place() == at {
+		return otherVersion(&h)
+	}
+	*into = slices.Insert(*into, i, h)
+	return nil
+}
+
+// reaches reports whether a list of versions goes down to a place.
+func reaches(all []record.ObjectHead, at record.VersionName) bool {
+	return len(all) > 0 && !all[len(all)-1].Place().Above(at)
+}
+
+// pageFor loads the first page that goes down to a place, or else the last page.
+func (c *Change) pageFor(pages []*page, at record.VersionName) (*page, error) {
+	for _, p := range pages[:len(pages)-1] {
+		if down, err := c.goesDown(p, at); err != nil {
+			return nil, err
+		} else if down {
+			return p, c.s.load(c.ctx, c.at, p)
+		}
+	}
+	last := pages[len(pages)-1]
+	return last, c.s.load(c.ctx, c.at, last)
+}
+
+// goesDown reports whether a version under p is at a place, or below.
+func (c *Change) goesDown(p *page, at record.VersionName) (bool, error) {
+	if !p.changed && p.Oldest != at.Serial {
+		return p.Oldest < at.Serial, nil
+	}
+	if err := c.s.load(c.ctx, c.at, p); err != nil {
+		return false, err
+	}
+	for _, below := range p.pages {
+		if down, err := c.goesDown(below, at); down || err != nil {
+			return down, err
+		}
+	}
+	return reaches(p.versions, at), nil
+}
+
+func otherVersion(h *record.ObjectHead) error {
+	return fault.Wrap(fault.Conflict, ErrOtherVersion, "version %s", h.Name())
+}
+
+// Warrant says which locks the sender of replicas may loosen.
+type Warrant struct {
+	// Bypass is for retentions in governance mode, Lift for legal holds.
+	Bypass, Lift bool
+}
+
+// Merge gives a version the tags and locks that another store has changed later, and reports
+// whether there were any. A lock that the warrant does not cover stays. Errors:
+// ErrNoSuchVersion.
+func (c *Change) Merge(n record.VersionName, theirs record.Attributes, w Warrant) (bool, error) {
+	found, err := c.Find(n)
+	if err != nil {
+		return false, err
+	}
+	both := merge(found.Attributes, theirs, w, c.s.Now())
+	if both == found.Attributes {
+		return false, nil
+	}
+	c.replicated = true
+	return true, c.Alter(n, func(a *record.Attributes) error {
+		*a = both
+		return nil
+	})
+}
+
+func merge(a, theirs record.Attributes, w Warrant, now time.Time) record.Attributes {
+	// An attribute with neither value nor stamp says nothing. Of equal stamps the original's wins.
+	wins := func(stamp, over uint64, some bool) bool {
+		return stamp > over || stamp == over && a.Replica && (some || stamp > 0)
+	}
+	if wins(theirs.Changed.Tags, a.Changed.Tags, theirs.Tags != "") {
+		a.Tags, a.Changed.Tags = theirs.Tags, theirs.Changed.Tags
+	}
+	if wins(theirs.Changed.Hold, a.Changed.Hold, theirs.Hold != record.Unheld) && (w.Lift || a.Hold != record.Held || theirs.Hold == record.Held) {
+		a.Hold, a.Changed.Hold = theirs.Hold, theirs.Changed.Hold
+	}
+	have, want := a.Retention, theirs.Retention
+	ended := have.Mode == record.Unlocked || !now.Before(have.Until)
+	stricter := want.Mode >= have.Mode && !want.Until.Before(have.Until)
+	if wins(theirs.Changed.Retention, a.Changed.Retention, want.Mode != record.Unlocked) && (ended || stricter || w.Bypass && have.Mode == record.Governance) {
+		a.Retention, a.Changed.Retention = want, theirs.Changed.Retention
+	}
+	return a
+}
+
+// Withdraw removes a version that another store has removed. Errors: those of Remove.
+func (c *Change) Withdraw(n record.VersionName, w Warrant) (record.ObjectHead, error) {
+	c.replicated = true
+	return c.Remove(n, w.Bypass)
+}

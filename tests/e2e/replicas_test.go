@@ -1,0 +1,204 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// moving is a MinIO that replicates a bucket into a Hangar.
+type moving struct {
+	t        *testing.T
+	ctx      context.Context
+	env      []string
+	hangar   *harness.Server
+	from, to *s3.Client
+	bucket   string
+}
+
+func startMoving(t *testing.T, bucket string) *moving {
+	onlyWithAllClients(t)
+	program, err := exec.LookPath("minio")
+	if err != nil {
+		t.Skip("MinIO's server is not installed: run `make clients`")
+	}
+	t.Setenv("MINIO_KMS_SECRET_KEY", miniosKey)
+	m := &moving{t: t, ctx: testContext(t, 8*time.Minute), bucket: bucket}
+	m.hangar = harness.Start(t, "HANGAR_S3_MINIO_HEALTH=true", "HANGAR_S3_DISKS_ENCRYPTED=true")
+	_, m.from = startMinIO(m.ctx, t, program, t.TempDir())
+	m.to = harness.SDK(m.hangar.S3)
+	home := t.TempDir()
+	m.env = append(harness.ClientEnv(home, m.hangar.S3), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
+	m.mc("alias", "set", "old", *m.from.Options().BaseEndpoint, "minioadmin", "minioadmin")
+	return m
+}
+
+func (m *moving) mc(args ...string) string {
+	m.t.Helper()
+	return harness.Command(m.t, m.env, "mc", append([]string{"--no-color"}, args...)...)
+}
+
+// replicate has MinIO send the bucket to Hangar from now on.
+func (m *moving) replicate() {
+	m.t.Helper()
+	target := strings.Replace(m.hangar.S3, "://", "://"+harness.AccessKey+":"+harness.SecretKey+"@", 1)
+	m.mc("replicate", "add", "old/"+m.bucket, "--remote-bucket", target+"/"+m.bucket)
+}
+
+// resync has MinIO go through all versions now, rather than when its scanner comes by.
+func (m *moving) resync() {
+	m.t.Helper()
+	_, rest, _ := strings.Cut(m.mc("replicate", "export", "old/"+m.bucket), "arn:minio:replication")
+	arn, _, _ := strings.Cut(rest, `"`)
+	m.mc("replicate", "resync", "start", "old/"+m.bucket, "--remote-bucket", "arn:minio:replication"+arn)
+}
+
+func (m *moving) put(key, body string, more ...func(*s3.PutObjectInput)) *string {
+	m.t.Helper()
+	in := &s3.PutObjectInput{Bucket: &m.bucket, Key: &key, Body: strings.NewReader(body), ContentType: aws.String("text/x")}
+	for _, f := range more {
+		f(in)
+	}
+	out, err := m.from.PutObject(m.ctx, in)
+	must(m.t, err)
+	return out.VersionId
+}
+
+func (m *moving) remove(key string, version *string) *string {
+	m.t.Helper()
+	out, err := m.from.DeleteObject(m.ctx, &s3.DeleteObjectInput{Bucket: &m.bucket, Key: &key, VersionId: version})
+	must(m.t, err)
+	return out.VersionId
+}
+
+// ids lists the versions and delete markers of the bucket, each kind in its order.
+func (m *moving) ids(c *s3.Client) string {
+	m.t.Helper()
+	out, err := c.ListObjectVersions(m.ctx, &s3.ListObjectVersionsInput{Bucket: &m.bucket})
+	must(m.t, err)
+	var all strings.Builder
+	for _, v := range out.Versions {
+		fmt.Fprintln(&all, *v.Key, *v.VersionId, *v.IsLatest, v.LastModified)
+	}
+	for _, d := range out.DeleteMarkers {
+		fmt.Fprintln(&all, *d.Key, "deleted", *d.VersionId, *d.IsLatest, d.LastModified)
+	}
+	return all.String()
+}
+
+// agree waits until clients see the same in both stores. MinIO tells nobody when that is.
+func (m *moving) agree(after string) {
+	m.t.Helper()
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
+	for limit := time.After(2 * time.Minute); ; {
+		want, got := m.ids(m.from), m.ids(m.to)
+		if want == got {
+			want, got = states(m.ctx, m.t, m.from, m.bucket), states(m.ctx, m.t, m.to, m.bucket)
+		}
+		if want == got {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-limit:
+			m.t.Fatalf("after %s MinIO has\n%s\nand Hangar\n%s", after, want, got)
+		}
+	}
+}
+
+// TestMinIOReplicates moves a running MinIO into Hangar with `mc replicate add`.
+func TestMinIOReplicates(t *testing.T) {
+	m := startMoving(t, "moving")
+	ctx, b := m.ctx, &m.bucket
+	for _, c := range []*s3.Client{m.from, m.to} {
+		_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: b, ObjectLockEnabledForBucket: aws.Bool(true)})
+		must(t, err)
+	}
+	for i := range 70 { // more than the row of an object lists
+		m.put("existing", fmt.Sprint(i))
+	}
+	m.remove("existing", nil)
+	m.replicate()
+
+	long := strings.Repeat("a line of text\n", 200_000)
+	m.put("existing", "newer than all that come later")
+	first := m.put("a", "small", func(in *s3.PutObjectInput) {
+		in.Metadata, in.Tagging, in.CacheControl = map[string]string{"of": "me"}, aws.String("v=1&w=a%20b"), aws.String("no-cache")
+	})
+	second := m.put("a", long)
+	m.put("empty", "")
+	m.put("packed.txt", long)
+	m.put("sealed", long, func(in *s3.PutObjectInput) { in.ServerSideEncryption = types.ServerSideEncryptionAes256 })
+	m.put("summed", long, func(in *s3.PutObjectInput) { in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256 })
+	inParts(ctx, t, m.from, m.bucket, "parts", "")
+	inParts(ctx, t, m.from, m.bucket, "sealed-parts", types.ServerSideEncryptionAes256)
+	m.mc("cp", "old/moving/parts", "old/moving/copy of ü+parts")
+	held := m.put("held", "x", func(in *s3.PutObjectInput) {
+		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockModeGovernance, aws.Time(time.Now().Add(time.Hour))
+		in.ObjectLockLegalHoldStatus = types.ObjectLockLegalHoldStatusOn
+	})
+	marker := m.remove("a", nil)
+	m.resync()
+	m.agree("writes")
+	head, err := m.to.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b, Key: aws.String("a"), VersionId: first})
+	if must(t, err); head.ReplicationStatus != types.ReplicationStatusReplica {
+		t.Errorf("the status of a replica is %q", head.ReplicationStatus)
+	}
+
+	m.mc("tag", "set", "old/moving/a", "--version-id", *second, "new=tag")
+	m.mc("tag", "remove", "old/moving/a", "--version-id", *first)
+	m.mc("legalhold", "clear", "old/moving/held", "--version-id", *held)
+	m.agree("changes of tags and of a legal hold")
+	m.mc("retention", "set", "governance", "2d", "old/moving/held", "--version-id", *held)
+	m.mc("legalhold", "set", "old/moving/empty")
+	m.agree("changes of locks")
+	m.remove("a", marker)
+	m.agree("the deletion of a delete marker")
+	m.remove("a", second)
+	m.agree("the deletion of a version")
+
+	_, err = m.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b, Key: aws.String("a"), VersionId: first})
+	must(t, err)
+	m.resync()
+	m.agree("a resync of a version that Hangar lost")
+	if status := m.mc("replicate", "status", "old/moving", "--json"); !strings.Contains(status, `"isOnline":true`) {
+		t.Errorf("MinIO says of Hangar: %s", status)
+	}
+}
+
+// TestMinIOReplicatesOldObjects: objects from before versioning, and folders, have no version id.
+func TestMinIOReplicatesOldObjects(t *testing.T) {
+	m := startMoving(t, "older")
+	_, err := m.from.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket})
+	must(t, err)
+	_, err = m.to.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket})
+	must(t, err)
+	m.put("a", "from before versioning")
+	m.put("b", string(bytes.Repeat([]byte("b"), 100_000)))
+	for _, c := range []*s3.Client{m.from, m.to} {
+		_, err = c.PutBucketVersioning(m.ctx, &s3.PutBucketVersioningInput{
+			Bucket: &m.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+		})
+		must(t, err)
+	}
+	m.replicate()
+	m.put("a", "with an id")
+	m.put("folder/", "")
+	m.resync()
+	m.agree("writes")
+	m.remove("a", aws.String("null"))
+	m.remove("folder/", nil)
+	m.agree("deletions")
+}
