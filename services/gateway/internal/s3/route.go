@@ -101,8 +101,8 @@ var routes = map[selector]*route{
 
 	{onObject, get, "", false}:           {op: "GetObject", looks: true, listed: true, encrypted: true, need: access.Read, serve: (*API).getObject, params: readParams},
 	{onObject, head, "", false}:          {op: "HeadObject", looks: true, listed: true, encrypted: true, need: access.Read, serve: (*API).headObject, params: readParams},
-	{onObject, put, "", false}:           {op: "PutObject", encrypted: true, need: access.Write, serve: (*API).putObject},
-	{onObject, put, "", true}:            {op: "CopyObject", encrypted: true, need: access.Write, serve: (*API).copyObject},
+	{onObject, put, "", false}:           {op: "PutObject", encrypted: true, need: access.Write, serve: (*API).putObject, params: versionParam},
+	{onObject, put, "", true}:            {op: "CopyObject", encrypted: true, need: access.Write, serve: (*API).copyObject, params: versionParam},
 	{onObject, del, "", false}:           {op: "DeleteObject", need: access.Write, serve: (*API).deleteObject, params: versionParam},
 	{onObject, get, "attributes", false}: {op: "GetObjectAttributes", looks: true, need: access.Read, serve: (*API).getAttributes, params: versionParam},
 	{onObject, get, "acl", false}:        {op: "GetObjectAcl", looks: true, need: access.Read, serve: (*API).getObjectACL, params: versionParam},
@@ -115,7 +115,7 @@ var routes = map[selector]*route{
 	{onObject, get, "legal-hold", false}: {op: "GetObjectLegalHold", looks: true, need: access.Read, serve: (*API).getLegalHold, params: versionParam},
 	{onObject, put, "legal-hold", false}: {op: "PutObjectLegalHold", need: access.Lift, serve: (*API).putLegalHold, params: versionParam},
 
-	{onObject, post, "uploads", false}:  {op: "CreateMultipartUpload", encrypted: true, need: access.Write, serve: (*API).createUpload},
+	{onObject, post, "uploads", false}:  {op: "CreateMultipartUpload", encrypted: true, need: access.Write, serve: (*API).createUpload, params: versionParam},
 	{onObject, put, "uploadId", false}:  {op: "UploadPart", encrypted: true, need: access.Write, serve: (*API).uploadPart, params: []string{"partNumber"}},
 	{onObject, put, "uploadId", true}:   {op: "UploadPartCopy", encrypted: true, need: access.Write, serve: (*API).uploadPartCopy, params: []string{"partNumber"}},
 	{onObject, post, "uploadId", false}: {op: "CompleteMultipartUpload", encrypted: true, need: access.Write, serve: (*API).completeUpload},
@@ -226,8 +226,6 @@ func (s selector) misplaced(p value) error {
 	switch {
 	case putsObject && p.name == "partNumber":
 		return badArgument(p.name, p.name, "This operation does not accept partNumber without uploadId")
-	case putsObject && p.name == "versionId":
-		return badArgument(p.name, p.value, "This operation does not accept a version-id.")
 	case subresources[p.name], s.method != get && s.method != head && p.likeSubresource():
 		return fail(notImplemented, "The query parameter %q is not implemented here.", p.name)
 	}
