@@ -9,7 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Where the machine with NATS and the admin process went back to an old snapshot, both
@@ -33,7 +33,7 @@ func (s *Service) fetch(ctx context.Context, f *findings) (err error) {
 				"node", from.ID.String(), "service", from.Service, "revision", rev)
 			return s.deps.Mirror.WaitRevision(ctx, rev)
 		}
-		if lifecycle.Sleep(ctx, recallPause) != nil {
+		if patience.Sleep(ctx, recallPause) != nil {
 			break
 		}
 	}

@@ -3,14 +3,14 @@ package admin
 import (
 	"context"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // keepLevel raises the feature level of the cluster once all processes know the next. First
 // it mends what earlier versions stored. Beside that it notes which keys objects need.
 func (s *Service) keepLevel(ctx context.Context) error {
 	mended := false
-	for lifecycle.Sleep(ctx, pollInterval) == nil {
+	for patience.Sleep(ctx, pollInterval) == nil {
 		if s.deps.Mirror.Doubt() != nil || s.deps.Mirror.View().Cluster.ID == "" {
 			continue
 		}

@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 func (s *Service) keepPlaces(ctx context.Context) error {
 	noted, last := map[object.NodeID]time.Time{}, time.Now() // by node, when it had started
 	heard := map[object.NodeID]nodeapi.Age{}
-	for lifecycle.Sleep(ctx, agesPause) == nil {
+	for patience.Sleep(ctx, agesPause) == nil {
 		if time.Since(last) > agesEvery {
 			last = time.Now()
 			clear(noted)

@@ -10,8 +10,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // NATS may have lost the control state, or hold an old copy of it. Then this process
@@ -163,7 +163,7 @@ func (s *Service) Recall(ctx context.Context, copies int) error {
 		case restore:
 			s.restore(ctx, why)
 		}
-		if err := lifecycle.Sleep(ctx, recallPause); err != nil {
+		if err := patience.Sleep(ctx, recallPause); err != nil {
 			return fmt.Errorf("waiting for the control state (%s): %w", why, err)
 		}
 	}
@@ -184,8 +184,8 @@ func (s *Service) restore(ctx context.Context, why string) {
 
 // guard restores the control state when NATS loses it while this process runs.
 func (s *Service) guard(ctx context.Context) error {
-	for lifecycle.Sleep(ctx, guardPause) == nil {
-		if s.deps.Mirror.Doubt() == nil || lifecycle.Sleep(ctx, guardPause) != nil || s.deps.Mirror.Doubt() == nil {
+	for patience.Sleep(ctx, guardPause) == nil {
+		if s.deps.Mirror.Doubt() == nil || patience.Sleep(ctx, guardPause) != nil || s.deps.Mirror.Doubt() == nil {
 			continue
 		}
 		f, err := s.find(ctx)

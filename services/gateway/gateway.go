@@ -38,6 +38,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/certificate"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Config is what an operator may set; see package config.
@@ -381,5 +382,5 @@ func (g *Gateway) Drain(ctx context.Context) error {
 	if g.cfg.Drain > 0 {
 		g.deps.Telemetry.Logger.InfoContext(ctx, "about to stop: load balancers turn away", "for", g.cfg.Drain)
 	}
-	return lifecycle.Sleep(ctx, g.cfg.Drain)
+	return patience.Sleep(ctx, g.cfg.Drain)
 }

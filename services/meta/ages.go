@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -64,7 +65,7 @@ func (o *others) begin(g *lifecycle.Group, known func() nodeapi.Age) (alone bool
 		if !said {
 			o.log.Warn("this node remembers newer rows of others than they have, and waits for them to end", "nodes", old)
 		}
-		if err := lifecycle.Sleep(g.Context(), agesPause); err != nil {
+		if err := patience.Sleep(g.Context(), agesPause); err != nil {
 			return false, err
 		}
 	}

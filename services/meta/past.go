@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // ageLook is how often the age of the rows is held against what is remembered.
@@ -147,7 +148,7 @@ func (p *past) begin(g *lifecycle.Group, changes func() uint64, known func() nod
 	}
 	g.Go("age", func(ctx context.Context) error {
 		var last time.Time // by the wall clock: that of a machine which is resumed from a snapshot jumps
-		for alone := true; lifecycle.Sleep(ctx, ageLook) == nil; {
+		for alone := true; patience.Sleep(ctx, ageLook) == nil; {
 			if err := p.check(known()); err != nil {
 				return err
 			}

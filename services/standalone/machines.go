@@ -15,8 +15,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -102,7 +102,7 @@ func (s *server) awaitControl(ctx context.Context) error {
 			home, _ := s.net.Home()
 			fmt.Fprintf(s.c.Out, "Waiting for buckets, keys and layout, which are kept on %s: %v\n", strings.Join(home.Names, ", "), err)
 		}
-		if err := lifecycle.Sleep(ctx, controlPause); err != nil {
+		if err := patience.Sleep(ctx, controlPause); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/machines"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // routesName is what leads to a machine's server of a seat.
@@ -39,7 +39,7 @@ func (k *keeper) lead(ctx context.Context, addr string, to machines.ID, name str
 				k.t.Logger.WarnContext(ctx, "this machine's copy of buckets, keys and layout may fall behind", "error", err)
 			}
 		}
-		if lifecycle.Sleep(ctx, pause) != nil {
+		if patience.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

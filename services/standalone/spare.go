@@ -11,7 +11,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -57,7 +57,7 @@ func (k *keeper) spare(ctx context.Context, id machines.ID) (err error) {
 		}
 		return nil // they replace it: see adjust
 	}
-	for ; k.seat().Has(id); err = lifecycle.Sleep(ctx, sparePause) {
+	for ; k.seat().Has(id); err = patience.Sleep(ctx, sparePause) {
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
@@ -158,20 +159,15 @@ func (d *Durability) kill(ctx context.Context) (killed int, err error) {
 
 // pause waits a random part of at most d, and reports whether ctx goes on.
 func pause(ctx context.Context, rng *rand.Rand, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(time.Duration(rng.Int64N(int64(d)))):
-		return true
-	}
+	return patience.Sleep(ctx, time.Duration(rng.Int64N(int64(d)))) == nil
 }
 
 // readers is how many objects are read at once.
 const readers = 12
 
-// patience is how long one object may take to be read: a gateway that was just
+// longestWait is how long one object may take to be read: a gateway that was just
 // started, or just lost a node, tries again.
-const patience = time.Minute
+const longestWait = time.Minute
 
 // Read reads every acknowledged object through each gateway outside of zone
 // away, and returns what is wrong.
@@ -186,7 +182,7 @@ func (d *Durability) Read(ctx context.Context, what, away string) (wrong []strin
 			wg.Go(func() {
 				for n := next.Add(1) - 1; n < int64(len(d.acked)) && few(&mu, &wrong); n = next.Add(1) - 1 {
 					o := d.acked[n]
-					try, cancel := context.WithTimeout(ctx, patience)
+					try, cancel := context.WithTimeout(ctx, longestWait)
 					err := g.ReadBack(try, o)
 					cancel()
 					if err != nil {
@@ -231,7 +227,7 @@ func (d *Durability) Away(ctx context.Context, zone string) (back func() error, 
 		for _, n := range names {
 			err = errors.Join(err, d.Cluster.Start(n))
 		}
-		ctx, cancel := context.WithTimeout(ctx, 2*patience)
+		ctx, cancel := context.WithTimeout(ctx, 2*longestWait)
 		defer cancel()
 		for _, n := range names {
 			err = errors.Join(err, d.Cluster.AwaitHealthy(ctx, n))

@@ -264,15 +264,6 @@ func openOS(path string, create, readOnly, keep bool) (File, error) {
 	return &osFile{File: f, keep: keep}, nil
 }
 
-// syncDir makes the entries of a directory durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
 // extent is how long a file is, and how much of the disk it holds.
 func extent(path string) (size, held int64, err error) {
 	info, err := os.Stat(path)

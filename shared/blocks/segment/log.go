@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -138,7 +139,7 @@ func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {
 		return nil, fault.Wrap(fault.Denied, err, "create %s", dir)
 	}
 	// Makes a just created dir durable in its parent.
-	if err := syncDir(filepath.Dir(dir)); err != nil {
+	if err := atomicfile.Sync(filepath.Dir(dir)); err != nil {
 		return nil, fault.Wrap(fault.Internal, err, "sync the parent of %s", dir)
 	}
 	return l.openFiles(durable)
@@ -471,7 +472,7 @@ func (l *Log) create(id ID) (*file, error) {
 		err = f.Sync()
 	}
 	if err == nil {
-		err = syncDir(l.dir)
+		err = atomicfile.Sync(l.dir)
 	}
 	if err != nil {
 		return nil, errors.Join(fault.Wrap(fault.StorageFull, err, "begin %s", path), f.Close(), os.Remove(path))

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -148,7 +149,7 @@ func (l *Log) putBack(s *file) error {
 	if err := copySparse(path, s.f, s.written.Load()); err != nil {
 		return errors.Join(err, ignoreMissing(os.Remove(path)))
 	}
-	if err := errors.Join(os.Rename(path, s.path), syncDir(l.dir)); err != nil {
+	if err := errors.Join(os.Rename(path, s.path), atomicfile.Sync(l.dir)); err != nil {
 		return err
 	}
 	size, held, err := extent(s.path)

@@ -10,9 +10,9 @@ import (
 	"io"
 	"iter"
 	"os"
-	"path/filepath"
 	"slices"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -155,33 +155,17 @@ func (c *counted) Write(p []byte) (int, error) {
 
 // replaceFile makes path hold what write writes, or leaves it as it was.
 func replaceFile(path string, write func(io.Writer) error) (size int64, err error) {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, filepath.Base(path)+".*"+unfinished) // mode 0600
+	f, err := atomicfile.Create(path)
 	if err != nil {
 		return 0, err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
+	defer f.Discard()
 	w := &counted{w: f}
-	if err = write(w); err != nil {
-		return 0, errors.Join(err, f.Close())
-	}
-	if err = errors.Join(f.Sync(), f.Close()); err != nil {
+	if err := write(w); err != nil {
 		return 0, err
 	}
-	if err = os.Rename(f.Name(), path); err != nil {
+	if err := f.Commit(); err != nil {
 		return 0, err
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return 0, fmt.Errorf("renamed but not synced: %w", err)
-	}
-	defer d.Close()
-	if e := d.Sync(); e != nil {
-		return 0, fmt.Errorf("renamed but not synced: %w", e)
 	}
 	return w.n, nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // looksApart is the least time between two looks at the control state that were
@@ -63,5 +64,5 @@ func restAfter(ctx context.Context, asked time.Time) error {
 	if time.Since(asked) >= looksApart {
 		return nil
 	}
-	return pause(ctx, looksApart)
+	return patience.SleepAbout(ctx, looksApart)
 }

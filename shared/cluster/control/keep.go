@@ -13,7 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -21,7 +23,7 @@ const (
 	// a mistake is often noticed a day later.
 	olderCopies = 3
 	olderApart  = 24 * time.Hour
-	// unfinished ends the name of a copy that is being written, damagedCopy that of one
+	// unfinished ends the name of a copy that an earlier version was writing, damagedCopy that of one
 	// that could not be read.
 	unfinished  = ".tmp"
 	damagedCopy = ".damaged"
@@ -48,14 +50,16 @@ type shelf struct {
 // cannot be read is set aside, and the newest older one counts. known is the copy if it
 // was read already.
 func (s *shelf) recall(known *Copy) (*Copy, error) {
+	err := atomicfile.RemoveLeftovers(s.file)
 	for _, name := range beside(s.file) {
 		if strings.HasSuffix(name, unfinished) {
-			if err := os.Remove(name); err != nil {
-				return nil, fault.Wrap(fault.Denied, err, "an unfinished copy of the control state")
-			}
+			err = errors.Join(err, os.Remove(name))
 		}
 	}
-	c, err := known, error(nil)
+	if err != nil {
+		return nil, fault.Wrap(fault.Denied, err, "an unfinished copy of the control state")
+	}
+	c := known
 	if known == nil || known.File != s.file {
 		c, err = ReadCopy(s.file)
 	}
@@ -183,10 +187,7 @@ func (m *Mirror) keepPersisted(ctx context.Context) error {
 		case <-next:
 		case <-ctx.Done():
 		}
-		select {
-		case <-time.After(persistInterval):
-		case <-ctx.Done():
-		}
+		_ = patience.Sleep(ctx, persistInterval) // the loop looks at ctx
 	}
 	return m.save()
 }

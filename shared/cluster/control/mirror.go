@@ -13,11 +13,12 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
 	attemptTimeout  = 2 * time.Second // of one request to JetStream, which may lack a leader
-	patience        = 5 * time.Second // how long replicas may be behind the leader
+	replicaLag      = 5 * time.Second // how long replicas may be behind the leader
 	resyncPause     = 100 * time.Millisecond
 	resyncPauseMax  = 2 * time.Second
 	persistInterval = time.Second
@@ -183,10 +184,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 			level = slog.LevelDebug // a new cluster: the stream is about to be made
 		}
 		m.log.Log(ctx, level, "the control state is not followed at the moment", "error", err, "pause", pause)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		_ = patience.Sleep(ctx, pause) // the loop looks at ctx
 		pause = min(2*pause, resyncPauseMax)
 	}
 	wg.Wait()
@@ -199,7 +197,7 @@ func (m *Mirror) goWithout(ctx context.Context, why error, started time.Time) {
 	switch {
 	case errors.Is(why, jetstream.ErrStreamNotFound):
 		m.distrust(ctx, fault.New(fault.NotFound, "NATS has lost the control state"))
-	case m.View().Revision == 0 && time.Since(started) > patience:
+	case m.View().Revision == 0 && time.Since(started) > replicaLag:
 		m.borrowCopy(ctx)
 		m.distrust(ctx, fault.Wrap(fault.Unavailable, why, "the control state cannot be reached"))
 	}
@@ -304,7 +302,7 @@ func (m *Mirror) catchUp(ctx context.Context, at *reader, end extent) error {
 		if more {
 			continue
 		}
-		if at.state.revision < end.last && time.Since(began) > patience {
+		if at.state.revision < end.last && time.Since(began) > replicaLag {
 			at.gone = max(at.gone, end.last)
 			m.wanted.CompareAndSwap(end.last, 0)
 		}
@@ -313,7 +311,7 @@ func (m *Mirror) catchUp(ctx context.Context, at *reader, end extent) error {
 			switch counted, err := at.count(end); {
 			case err != nil:
 				return err
-			case !counted && time.Since(began) > patience:
+			case !counted && time.Since(began) > replicaLag:
 				return errChanged // all the time
 			case !counted:
 				if end, err = at.look(ctx); err != nil {
@@ -336,7 +334,7 @@ func (m *Mirror) catchUp(ctx context.Context, at *reader, end extent) error {
 			m.mu.Unlock()
 			return nil
 		}
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
+		if err := patience.SleepAbout(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"regexp"
 	"strconv"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -123,19 +123,9 @@ func attempts(ctx context.Context, f func(ctx context.Context) error) error {
 		if err == nil || ctx.Err() != nil || !transient(err) {
 			return err
 		}
-		if err := pause(ctx, 50*time.Millisecond); err != nil {
+		if err := patience.SleepAbout(ctx, 50*time.Millisecond); err != nil {
 			return err
 		}
-	}
-}
-
-// pause waits about d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d/2 + rand.N(d)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 
@@ -247,7 +237,7 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 			return 0, fault.Wrap(fault.Conflict, err, "%q was changed", key)
 		}
 		lost = lost || !unsent(err)
-		if !transient(err) || pause(ctx, 50*time.Millisecond) != nil {
+		if !transient(err) || patience.SleepAbout(ctx, 50*time.Millisecond) != nil {
 			if lost {
 				return 0, fault.Wrap(fault.Indeterminate, err, "write %q", key)
 			}
@@ -385,7 +375,7 @@ func modifyOr[T any](ctx context.Context, s *Store, key string, missing func() (
 		if !fault.Is(err, fault.Conflict) || try == casAttempts {
 			return nil, 0, err
 		}
-		if err := pause(ctx, 5*time.Millisecond); err != nil {
+		if err := patience.SleepAbout(ctx, 5*time.Millisecond); err != nil {
 			return nil, 0, unavailable(err)
 		}
 	}
@@ -411,7 +401,7 @@ func (s *Store) Sync(ctx context.Context, m *Mirror) (*View, error) {
 	if err := m.WaitRevision(ctx, now.last); err != nil {
 		return nil, unavailable(err)
 	}
-	for fault.Is(m.Doubt(), fault.Unavailable) && pause(ctx, 10*time.Millisecond) == nil {
+	for fault.Is(m.Doubt(), fault.Unavailable) && patience.SleepAbout(ctx, 10*time.Millisecond) == nil {
 		// It has begun with its copy and looks at the stream now.
 	}
 	if err := m.Doubt(); err != nil {

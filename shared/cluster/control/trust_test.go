@@ -13,6 +13,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // born makes a cluster with a key in b, and a second key that is deleted again.
@@ -55,7 +56,7 @@ func doubted(t testing.TB, m *Mirror, want fault.Kind) {
 	t.Helper()
 	c := ctx(t)
 	for m.Doubt() == nil || !fault.Is(m.Doubt(), want) {
-		if pause(c, resyncPause) != nil {
+		if patience.SleepAbout(c, resyncPause) != nil {
 			t.Fatalf("doubt: %v, want kind %v", m.Doubt(), want)
 		}
 	}
@@ -65,7 +66,7 @@ func trusted(t testing.TB, m *Mirror) {
 	t.Helper()
 	c := ctx(t)
 	for m.Doubt() != nil {
-		if pause(c, resyncPause) != nil {
+		if patience.SleepAbout(c, resyncPause) != nil {
 			t.Fatalf("doubt: %v", m.Doubt())
 		}
 	}
@@ -181,7 +182,7 @@ func TestALostStreamIsNotForgotten(t *testing.T) {
 		t.Errorf("it shows cluster %s", m.View().Cluster.ID)
 	}
 	c, err := ReadCopy(file)
-	for fault.Is(err, fault.NotFound) && pause(ctx(t), resyncPause) == nil { // it is written once a second
+	for fault.Is(err, fault.NotFound) && patience.SleepAbout(ctx(t), resyncPause) == nil { // it is written once a second
 		c, err = ReadCopy(file)
 	}
 	if err != nil || c.Cluster != "one" {

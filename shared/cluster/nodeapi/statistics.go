@@ -22,9 +22,6 @@ type RowStatistics struct {
 	Tables []TableStatistics `json:"tables"`
 	// Rows of all tables, those without a value included.
 	Rows int64 `json:"rows"`
-	// VacantMore says that there are more rows without a value than were counted: nodes
-	// of earlier versions stop at a million.
-	VacantMore bool `json:"vacantMore,omitempty"`
 	// DiskBytes are what rows and bodies take, with what is not needed any more.
 	DiskBytes int64 `json:"diskBytes"`
 	// Partitions that the node serves.

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -70,7 +71,7 @@ func WriteAge(folder string, age uint64) error {
 func WriteRestored(folder string) error { return writeAge(folder, restoredAge) }
 
 func writeAge(folder, text string) error {
-	return fault.Wrap(fault.Denied, write(folder, ageFile, text+"\n", os.Rename), "cannot write in %s", folder)
+	return fault.Wrap(fault.Denied, atomicfile.Write(filepath.Join(folder, ageFile), []byte(text+"\n")), "cannot write in %s", folder)
 }
 
 // ReadHeard reads how far the data of other nodes had come. Lines that make no sense say
@@ -98,5 +99,5 @@ func WriteHeard[Age ~uint64](path string, heard map[object.NodeID]Age) error {
 	for _, node := range slices.SortedFunc(maps.Keys(heard), func(a, b object.NodeID) int { return slices.Compare(a[:], b[:]) }) {
 		fmt.Fprintf(&text, "%s %d\n", node, heard[node])
 	}
-	return fault.Wrap(fault.Denied, write(path, heardFile, text.String(), os.Rename), "cannot write in %s", path)
+	return fault.Wrap(fault.Denied, atomicfile.Write(filepath.Join(path, heardFile), []byte(text.String())), "cannot write in %s", path)
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -31,7 +32,7 @@ func SetAside(path string, node object.NodeID, names ...string) (to string, err 
 		}
 	}
 	if err == nil {
-		err = errors.Join(syncDir(to), syncDir(path))
+		err = errors.Join(atomicfile.Sync(to), atomicfile.Sync(path))
 	}
 	return to, fault.Wrap(fault.Denied, err, "set the data of node %s aside", node)
 }

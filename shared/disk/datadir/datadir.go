@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -61,7 +62,7 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 					"%s is the data directory of a whole store, not of a node: start with an empty directory", path)
 			}
 		}
-		err = write(path, idFile, identity(service, format, object.NewNodeID()), os.Link)
+		err = nameOnce(path, identity(service, format, object.NewNodeID()))
 	}
 	if err != nil {
 		return object.NodeID{}, fault.Wrap(fault.Denied, err, "cannot write in %s", path)
@@ -82,7 +83,7 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 		return object.NodeID{}, fault.New(fault.Invalid,
 			"data directory %s: its format %d is newer than this program, which knows %d", path, version, newest)
 	case version < format:
-		err = write(path, idFile, identity(service, format, id), os.Rename)
+		err = atomicfile.Write(filepath.Join(path, idFile), []byte(identity(service, format, id)))
 	}
 	if err == nil {
 		noteMount(path)
@@ -96,7 +97,7 @@ func Restore(path, service string, format int, node object.NodeID) error {
 	if _, err := os.Lstat(filepath.Join(path, idFile)); err == nil {
 		return fault.New(fault.AlreadyExists, "%s is a node's already", path)
 	}
-	return fault.Wrap(fault.Denied, write(path, idFile, identity(service, format, node), os.Link), "cannot write in %s", path)
+	return fault.Wrap(fault.Denied, nameOnce(path, identity(service, format, node)), "cannot write in %s", path)
 }
 
 // identity is the text of an id file.
@@ -118,28 +119,11 @@ func parse(text, service string) (id object.NodeID, version int, err error) {
 	return id, version, fault.Wrap(fault.Corrupt, err, "%s", idFile)
 }
 
-// write makes a file with text durably and puts it in its place. os.Link, unlike
-// os.Rename, never replaces a file: of two processes that make an id one wins.
-func write(path, name, text string, place func(from, to string) error) error {
-	f, err := os.CreateTemp(path, "."+name+"-*")
-	if err != nil {
+// nameOnce writes the id file of a directory unless there is one: of two processes that
+// make an id, one wins.
+func nameOnce(path, text string) error {
+	if err := atomicfile.WriteNew(filepath.Join(path, idFile), []byte(text)); !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	defer func() { _ = os.Remove(f.Name()) }() // a leftover does no harm
-	_, err = f.WriteString(text)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := place(f.Name(), filepath.Join(path, name)); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return syncDir(path)
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return nil
 }

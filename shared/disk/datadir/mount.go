@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -92,7 +93,7 @@ func keepMount(path string, device func(string) (uint64, bool)) error {
 		return err
 	}
 	forgetTemporary(filepath.Dir(note))
-	return write(filepath.Dir(note), filepath.Base(note), now.text(), os.Rename)
+	return atomicfile.Write(note, []byte(now.text()))
 }
 
 // forgetTemporary removes the notes of directories for temporary files that are gone.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -47,7 +48,7 @@ func ReadOwner(folder string) (o Owner, found bool, err error) {
 func WriteOwner(folder string, o Owner) error {
 	err := os.MkdirAll(folder, 0o700)
 	if err == nil {
-		err = write(folder, ownerFile, fmt.Sprintf("%s\n%s\n", o.Cluster, o.Node), os.Rename)
+		err = atomicfile.Write(filepath.Join(folder, ownerFile), []byte(fmt.Sprintf("%s\n%s\n", o.Cluster, o.Node)))
 	}
 	return fault.Wrap(fault.Denied, err, "cannot write in %s", folder)
 }

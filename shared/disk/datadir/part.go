@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -75,5 +76,5 @@ func parsePart(text, service string) (Part, error) {
 // durably. It replaces what it was before. Errors: Denied.
 func WritePart(path, service string, p Part) error {
 	text := fmt.Sprintf("%s %s-directory %d\n%s\n%d\n", product, service, partFormat, p.Node, p.Number)
-	return fault.Wrap(fault.Denied, write(path, PartFile, text, os.Rename), "cannot write in %s", path)
+	return fault.Wrap(fault.Denied, atomicfile.Write(filepath.Join(path, PartFile), []byte(text)), "cannot write in %s", path)
 }

@@ -5,9 +5,6 @@ import "math/bits"
 // Set is a set of members: bit i stands for member i of a Config.
 type Set uint32
 
-// MaxMembers bounds the members of a Config.
-const MaxMembers = 32
-
 // Len is the number of members in s.
 func (s Set) Len() int { return bits.OnesCount32(uint32(s)) }
 

@@ -15,7 +15,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -57,7 +57,7 @@ func (p *Process) awaitKnown(ctx context.Context) error {
 	longest := questionTime(len(p.members()))
 	for began := time.Now(); ; {
 		if longest > 0 {
-			if err := lifecycle.Sleep(ctx, rand.N(longest)); err != nil {
+			if err := patience.Sleep(ctx, rand.N(longest)); err != nil {
 				return err
 			}
 		}
@@ -83,7 +83,7 @@ func (p *Process) awaitKnown(ctx context.Context) error {
 		if len(others) > 0 || p.onlyMember() || time.Since(began) > othersPatience+longest {
 			return nil
 		}
-		if err := lifecycle.Sleep(ctx, latestPause); err != nil {
+		if err := patience.Sleep(ctx, latestPause); err != nil {
 			return err
 		}
 	}
@@ -134,7 +134,7 @@ func (p *Process) awaitLatest(ctx context.Context) error {
 			wrong = oldState(v.Revision, newest)
 			p.Telemetry.Health.Register("ready", func(context.Context) error { return wrong })
 		}
-		if lifecycle.Sleep(ctx, latestPause) != nil {
+		if patience.Sleep(ctx, latestPause) != nil {
 			return errors.Join(wrong, ctx.Err())
 		}
 	}

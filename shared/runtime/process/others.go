@@ -11,7 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -34,7 +34,7 @@ func (p *Process) AwaitOthers(ctx context.Context, node object.NodeID) error {
 		if suffice(ring, node, slices.Collect(maps.Keys(askAccess(ctx, p.Conn, ring, 0)))) {
 			return nil
 		}
-		if err := lifecycle.Sleep(ctx, latestPause); err != nil {
+		if err := patience.Sleep(ctx, latestPause); err != nil {
 			return err
 		}
 	}
@@ -79,7 +79,7 @@ func Alone(ctx context.Context, conn *rpc.Conn, n nodeapi.Node, dir string) erro
 		if time.Since(began) > twinPatience {
 			return fmt.Errorf("%s node %s runs already, and %s is its directory or a copy of it: hangar status says where it runs; for another node begin with an empty directory", n.Service, n.ID, dir)
 		}
-		if err := lifecycle.Sleep(ctx, latestPause); err != nil {
+		if err := patience.Sleep(ctx, latestPause); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Data is what a storage node has in its data directory.
@@ -106,7 +106,7 @@ func (p *Process) Refuse(ctx context.Context, why error) error {
 	if err != nil {
 		return why // who reads the log finds it
 	}
-	_ = lifecycle.Sleep(ctx, refusalHeard) // ctx ends it early
-	_ = stop()                             // the connection closes anyway
+	_ = patience.Sleep(ctx, refusalHeard) // ctx ends it early
+	_ = stop()                            // the connection closes anyway
 	return why
 }

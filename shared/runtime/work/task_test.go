@@ -13,8 +13,8 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // counting is a task of so many steps, each of a second.
@@ -44,7 +44,7 @@ func newCountingIn(t *testing.T, set *work.Set, length int, o work.TaskOptions) 
 				return work.Step{}, err
 			}
 		}
-		if err := lifecycle.Sleep(ctx, time.Second); err != nil {
+		if err := patience.Sleep(ctx, time.Second); err != nil {
 			return work.Step{}, err
 		}
 		c.steps.Add(1)

@@ -1,4 +1,5 @@
-// Package patience ends waits because of silence, never because of slowness.
+// Package patience waits: for a time, unless a context ends first, and for an answer, which
+// is given up because of silence and never because of slowness.
 package patience
 
 import (

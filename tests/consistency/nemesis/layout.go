@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
@@ -81,7 +82,7 @@ func (n *Nemesis) join(ctx context.Context, service, zone string) (id string, er
 		if id, err = n.id(name); err == nil && n.known(ctx, id) {
 			return id, nil
 		}
-		if !sleep(ctx, 100*time.Millisecond) { // polls other processes
+		if patience.Sleep(ctx, 100*time.Millisecond) != nil { // polls other processes
 			return "", errors.Join(fmt.Errorf("%s does not join", name), err)
 		}
 	}
@@ -214,8 +215,8 @@ func (n *Nemesis) LeaveBehind(ctx context.Context, gateway string) error {
 	// Long enough that the gateway gives its connection up, and follows the
 	// control state from a new one: on the old one it would hear of the change
 	// before anything else.
-	sleep(ctx, deafness)
+	_ = patience.Sleep(ctx, deafness) // the next step looks at the context
 	net.Heal()
-	sleep(ctx, 6*time.Second) // for what it does before it knows
+	_ = patience.Sleep(ctx, 6*time.Second) // for what it does before it knows
 	return nil
 }

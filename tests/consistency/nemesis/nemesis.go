@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/consistency/check"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness/fleet"
@@ -83,26 +84,15 @@ func (n *Nemesis) Run(ctx context.Context, p plan.Plan) ([]check.Window, error) 
 	begin := time.Now()
 	var wg sync.WaitGroup
 	for _, f := range p.Faults {
-		if !sleep(ctx, f.At-time.Since(begin)) {
+		if patience.Sleep(ctx, f.At-time.Since(begin)) != nil {
 			break
 		}
 		wg.Go(func() { n.inflict(ctx, f) })
 	}
-	sleep(ctx, p.Length-time.Since(begin))
+	_ = patience.Sleep(ctx, p.Length-time.Since(begin)) // the next step looks at the context
 	wg.Wait()
 	n.note(n.Heal(context.WithoutCancel(ctx)))
 	return n.windows, errors.Join(n.errs...)
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }
 
 func (n *Nemesis) note(err error) {
@@ -155,7 +145,7 @@ func (n *Nemesis) do(ctx context.Context, f plan.Fault) (bool, error) {
 		before, after = n.Cluster.Fill, n.unfill
 	}
 	err := each(names, before)
-	sleep(ctx, f.For)
+	_ = patience.Sleep(ctx, f.For) // the next step looks at the context
 	return true, errors.Join(err, each(names, after))
 }
 
@@ -301,7 +291,7 @@ func (n *Nemesis) cut(ctx context.Context, f plan.Fault) (bool, error) {
 			}
 		}
 	}
-	sleep(ctx, f.For)
+	_ = patience.Sleep(ctx, f.For) // the next step looks at the context
 	net.Heal()
 	return true, nil
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/history"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -232,26 +232,19 @@ func (r *Recorder) load() error {
 	return errors.Join(r.days.Merge(f, r.ops.now()), f.Close())
 }
 
-// save replaces the file. Whoever loses it in a crash begins anew, so nothing is synced.
+// save replaces the file.
 func (r *Recorder) save(ctx context.Context) {
 	if r.file == "" {
 		return
 	}
-	if err := replace(r.file, r.days.Write); err != nil {
+	var days bytes.Buffer
+	err := r.days.Write(&days)
+	if err == nil {
+		err = atomicfile.Write(r.file, days.Bytes())
+	}
+	if err != nil {
 		r.ops.log.WarnContext(ctx, "what the last day was like is not kept", "error", err)
 	}
-}
-
-func replace(path string, write func(io.Writer) error) error {
-	next := path + ".new"
-	f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(write(f), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(next))
-	}
-	return os.Rename(next, path)
 }
 
 // Day is what is known of the last day of places that fit.

@@ -9,7 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // giveBytes bounds the references that are given up in one commit.
@@ -82,7 +82,7 @@ func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []objec
 		}
 		// Nobody waits for this: it rests in any case.
 		took := time.Since(began)
-		if err := errors.Join(lifecycle.Sleep(ctx, took), m.work.Rest(ctx, took)); err != nil {
+		if err := errors.Join(patience.Sleep(ctx, took), m.work.Rest(ctx, took)); err != nil {
 			return err
 		}
 	}

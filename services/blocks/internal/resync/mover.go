@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -171,7 +172,7 @@ func (m *Mover) run(ctx context.Context) error {
 		}
 		t.Stop()
 		if err != nil { // orders that repeat must not make it spin
-			if err := lifecycle.Sleep(ctx, minMoveRetry/10); err != nil {
+			if err := patience.Sleep(ctx, minMoveRetry/10); err != nil {
 				return err
 			}
 		}

@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -193,7 +194,7 @@ func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
 func (t *Tasks) queueAll(ctx context.Context, cursor []byte) (work.Step, error) {
 	c := decodeTally(cursor)
 	if t.store.Wanted() > crowded {
-		return c.step(false), lifecycle.Sleep(ctx, time.Second) // they are worked off meanwhile
+		return c.step(false), patience.Sleep(ctx, time.Second) // they are worked off meanwhile
 	}
 	hashes, err := t.store.Blocks(c.hash(), page)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/kv"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -399,7 +399,7 @@ func (s *Store) Sweep(ctx context.Context) error {
 // awaitRoom waits until the queue has room for what a piece of a sweep may find.
 func (c *collector) awaitRoom(ctx context.Context) error {
 	for c.queued.Load() > max(0, c.store.opts.QueueLimit-collectPage) && c.queued.Load() > 0 {
-		if err := lifecycle.Sleep(ctx, time.Second); err != nil {
+		if err := patience.Sleep(ctx, time.Second); err != nil {
 			return err
 		}
 	}

@@ -17,9 +17,6 @@ import (
 // commit.
 const loseChange = 500
 
-// DirectoryFile is the file that marks a further data directory.
-const DirectoryFile = datadir.PartFile
-
 // directories brings configuration, index and disks together before anything is
 // opened, and says what is to be opened. Every step is durable before the next
 // one: a directory is marked before the index knows it, and the index knows it

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 type hash = object.Hash
@@ -103,7 +104,7 @@ func (s *Store) undrained() (n int64) {
 // runs, and a clock that goes back does not matter.
 func (s *Store) keepClock(ctx context.Context) error {
 	updates := &s.committer.Stats().Updates
-	for saved := int64(0); lifecycle.Sleep(ctx, clockEvery) == nil; {
+	for saved := int64(0); patience.Sleep(ctx, clockEvery) == nil; {
 		before := updates.Load()
 		if before == saved {
 			continue

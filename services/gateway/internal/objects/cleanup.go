@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Bounds of the queues of hints. A hint that finds no room is dropped: the
@@ -120,10 +121,10 @@ const sweepPause = 200 * time.Millisecond
 // another has removed is no longer there to be looked at.
 func (s *Service) keepSweeping(ctx context.Context) {
 	wait := rand.N(s.cfg.SweepEvery)
-	for pause(ctx, wait) {
+	for patience.Sleep(ctx, wait) == nil {
 		wait = s.cfg.SweepEvery
 		for _, b := range s.cfg.Buckets() {
-			for after, more := "", true; more && pause(ctx, sweepPause); {
+			for after, more := "", true; more && patience.Sleep(ctx, sweepPause) == nil; {
 				var err error
 				if after, more, err = s.Sweep(ctx, b, after); err != nil {
 					s.log.WarnContext(ctx, "sweep of a bucket's block lists stopped; the next one begins again", "error", err)
@@ -131,18 +132,6 @@ func (s *Service) keepSweeping(ctx context.Context) {
 				}
 			}
 		}
-	}
-}
-
-// pause waits for d; false when ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -217,7 +206,7 @@ func (s *Service) sweepWaiting(ctx context.Context, due <-chan waiting) {
 				case <-ctx.Done():
 					return
 				case w := <-due:
-					if !pause(ctx, max(0, w.due.Sub(s.cfg.Now()))) {
+					if patience.Sleep(ctx, max(0, w.due.Sub(s.cfg.Now()))) != nil {
 						return
 					}
 					s.sweepPrefix(ctx, w)

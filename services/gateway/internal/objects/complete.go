@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // takeTime is how much of versions.EndTime may pass until an upload is held.
@@ -38,7 +39,7 @@ func (s *Service) hold(ctx context.Context, at Location, id object.VersionID) (v
 		switch {
 		case fault.Is(err, fault.NotFound):
 			return held, noSuchUpload(id)
-		case !errors.Is(err, versions.ErrHeld) || !pause(ctx, wait):
+		case !errors.Is(err, versions.ErrHeld) || patience.Sleep(ctx, wait) != nil:
 			return held, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // reading is the versions that are being read. Their blocks go soon after they
@@ -54,7 +55,7 @@ func (r *reading) before(t time.Time) (versions []object.VersionID) {
 
 // sayWhatIsRead keeps the blocks of reads that last, until ctx ends.
 func (s *Service) sayWhatIsRead(ctx context.Context) {
-	for pause(ctx, blockapi.ReadingEvery) {
+	for patience.Sleep(ctx, blockapi.ReadingEvery) == nil {
 		if versions := s.reading.before(time.Now().Add(-blockapi.ReadingEvery)); len(versions) > 0 {
 			s.blocks.Reading(ctx, versions)
 		}

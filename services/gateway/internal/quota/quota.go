@@ -15,7 +15,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -24,9 +24,9 @@ const (
 	maxAge = time.Second
 	// maxStale is the same while no newer count can be had.
 	maxStale = time.Minute
-	// patience bounds how long a write waits for counts, and for other writes
+	// longestWait bounds how long a write waits for counts, and for other writes
 	// that may leave it room.
-	patience = 5 * time.Second
+	longestWait = 5 * time.Second
 	// lag is how long a refusal waits for a second count: a replica may be that
 	// late with what others had already acknowledged, deletes above all.
 	lag = 100 * time.Millisecond
@@ -145,7 +145,7 @@ func (l *Ledger) reserve(ctx context.Context, a *account, w Write) (Amount, erro
 	if a.take(w.Limits, w.Most, l.now().Add(-maxAge)) {
 		return w.Most, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, longestWait)
 	defer cancel()
 	err := a.refresh(ctx, l, w.Bucket)
 	since := l.now().Add(-maxAge)
@@ -183,7 +183,7 @@ func (l *Ledger) reserve(ctx context.Context, a *account, w Write) (Amount, erro
 // may lag.
 func pause(ctx context.Context, ended <-chan struct{}) error {
 	if ended == nil {
-		return lifecycle.Sleep(ctx, lag)
+		return patience.Sleep(ctx, lag)
 	}
 	select {
 	case <-ended:

@@ -192,7 +192,7 @@ func TestUndecided(t *testing.T) {
 			t.Fatal(err)
 		}
 		began := time.Now()
-		if _, err := l.Reserve(t.Context(), w); !fault.Is(err, fault.Overloaded) || time.Since(began) > patience+time.Second {
+		if _, err := l.Reserve(t.Context(), w); !fault.Is(err, fault.Overloaded) || time.Since(began) > longestWait+time.Second {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})

@@ -25,7 +25,6 @@ const (
 	hdrFromVersion  = "x-amz-copy-source-version-id"
 	hdrDeleteMarker = "x-amz-delete-marker"
 	hdrStorageClass = "x-amz-storage-class"
-	hdrMissingMeta  = "x-amz-missing-meta"
 	hdrRedirect     = "x-amz-website-redirect-location"
 
 	amzPrefix    = "x-amz-"

@@ -34,8 +34,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -303,7 +303,7 @@ func (w *Worker) play(ctx context.Context, epoch uint64, n object.NodeID, r *Rou
 		case Look:
 			e, err = w.look(ctx, epoch, n, r, e.Digests)
 		case Wait:
-			if err = lifecycle.Sleep(ctx, lookPause/2+rand.N(lookPause)); err == nil {
+			if err = patience.Sleep(ctx, lookPause/2+rand.N(lookPause)); err == nil {
 				e = r.Waited()
 			}
 		case List:
@@ -338,7 +338,7 @@ func (w *Worker) play(ctx context.Context, epoch uint64, n object.NodeID, r *Rou
 // idle returns once the node has nothing better to do.
 func (w *Worker) idle(ctx context.Context) error {
 	for w.Busy() {
-		if err := lifecycle.Sleep(ctx, busyPause); err != nil {
+		if err := patience.Sleep(ctx, busyPause); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -264,7 +264,7 @@ func (m *mover) flush() error {
 	}
 	l.counters.BytesMoved.Add(moved)
 	l.noteBytes = (l.noteBytes + int64(noted/len(moves)) + noteHeader) / 2
-	return lifecycle.Sleep(m.ctx, took)
+	return patience.Sleep(m.ctx, took)
 }
 
 // point makes a row point to the copy of its body, unless it has changed, and

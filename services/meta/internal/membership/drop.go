@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -66,7 +66,7 @@ func (m *Members) drop(ctx context.Context, stale []layout.Partition, partitions
 			break
 		}
 		at = next
-		if err := lifecycle.Sleep(ctx, time.Since(began)); err != nil {
+		if err := patience.Sleep(ctx, time.Since(began)); err != nil {
 			return err
 		}
 	}

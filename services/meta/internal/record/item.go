@@ -81,9 +81,6 @@ func ChangePrefix(t metaapi.Table, b object.BucketID, key string) []byte {
 	return name
 }
 
-// AllChanges begins every ChangeKey.
-func AllChanges() []byte { return []byte{tagChange} }
-
 // ParseChange returns the number at the end of a ChangeKey.
 func ParseChange(key []byte) (uint64, error) {
 	if len(key) < rowPrefixBytes+8 || key[0] != tagChange {

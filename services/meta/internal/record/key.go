@@ -99,9 +99,6 @@ func ParseCounterKey(key []byte) (t metaapi.Table, name uint16, err error) {
 	return metaapi.Table(key[1]), binary.BigEndian.Uint16(key[rowPrefixBytes:]), nil
 }
 
-// CountersOf begins every CounterKey of a table.
-func CountersOf(t metaapi.Table) []byte { return []byte{tagCounter, byte(t)} }
-
 // CounterPrefix begins every CounterKey.
 func CounterPrefix() []byte { return []byte{tagCounter} }
 

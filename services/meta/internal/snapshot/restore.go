@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -35,7 +36,7 @@ func Restore(from, to string) error {
 	}
 	err := syncTree(to)
 	if err == nil {
-		err = syncPath(filepath.Dir(filepath.Clean(to)))
+		err = atomicfile.Sync(filepath.Dir(filepath.Clean(to)))
 	}
 	return fault.Wrap(fault.StorageFull, err, "restore %s", from)
 }

@@ -21,7 +21,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,6 +30,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/bodies"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -112,7 +112,7 @@ func (m *Maker) Make(ctx context.Context) error {
 	}
 	err = os.Rename(at, filepath.Join(m.Dir, name))
 	if err == nil {
-		err = syncPath(m.Dir)
+		err = atomicfile.Sync(m.Dir)
 	}
 	if err == nil {
 		err = m.prune()
@@ -231,17 +231,6 @@ func syncTree(dir string) error {
 		if err != nil {
 			return err
 		}
-		return syncPath(path)
+		return atomicfile.Sync(path)
 	})
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("sync %s: %w", path, err)
-	}
-	return nil
 }

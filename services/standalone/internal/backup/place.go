@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // Place is where backups are kept. Names of files have slashes between their
@@ -47,8 +49,6 @@ type folder struct {
 	dirty map[string]bool // folders with names that may not be durable; guarded by mu
 }
 
-const temporary = ".tmp"
-
 func (f *folder) String() string { return f.root }
 
 func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
@@ -85,20 +85,16 @@ func (f *folder) Write(_ context.Context, name string, data []byte) error {
 	if err := f.makeDir(dir); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(dir, filepath.Base(path)+".*"+temporary) // mode 0600
+	file, err := atomicfile.Create(path)
 	if err != nil {
 		return err
 	}
-	_, err = tmp.Write(data)
-	if err == nil {
-		err = tmp.Sync()
+	defer file.Discard()
+	if _, err := file.Write(data); err != nil {
+		return err
 	}
-	err = errors.Join(err, tmp.Close())
-	if err == nil {
-		err = os.Rename(tmp.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(tmp.Name()))
+	if err := file.Rename(); err != nil {
+		return err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -149,13 +145,9 @@ func (f *folder) Sync(context.Context) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for dir := range f.dirty {
-		d, err := os.Open(dir)
-		if err != nil {
-			return err
-		}
 		// Some file systems for removable disks cannot sync folders.
-		if err := errors.Join(d.Sync(), d.Close()); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, syscall.ENOTSUP) {
-			return fmt.Errorf("sync %s: %w", dir, err)
+		if err := atomicfile.Sync(dir); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, syscall.ENOTSUP) {
+			return err
 		}
 		delete(f.dirty, dir)
 	}

@@ -12,11 +12,11 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-// patience is how long a store that does not answer is asked again.
-const patience = 2 * time.Minute
+// callTimeout is how long a store that does not answer is asked again.
+const callTimeout = 2 * time.Minute
 
 // Store is the store that is copied or filled, through its Admin API. Everything
 // it is asked for may be asked again. Safe for concurrent use.
@@ -39,10 +39,10 @@ func persist(ctx context.Context, do func() error) error {
 	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
 		err := do()
 		e, ok := errors.AsType[*adminclient.Error](err)
-		if !ok || !e.Unreachable() || time.Since(began) > patience {
+		if !ok || !e.Unreachable() || time.Since(began) > callTimeout {
 			return err
 		}
-		if lifecycle.Sleep(ctx, pause) != nil {
+		if patience.Sleep(ctx, pause) != nil {
 			return ctx.Err()
 		}
 	}

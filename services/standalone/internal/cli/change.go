@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // heldAfter is how long a change stands still before it counts as held up: until
@@ -105,7 +105,7 @@ func (c *client) awaitLayout(cmd *cobra.Command, version uint64) (a adminclient.
 				return a, err
 			}
 		}
-		if err := lifecycle.Sleep(cmd.Context(), pause); err != nil {
+		if err := patience.Sleep(cmd.Context(), pause); err != nil {
 			return a, err
 		}
 		l = adminv2.ClusterLayout{}

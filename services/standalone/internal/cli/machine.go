@@ -11,7 +11,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 func machineCommand(c *client) *cobra.Command {
@@ -155,7 +155,7 @@ func (c *client) removeMachine(cmd *cobra.Command, m adminv2.Machine) error {
 			return err
 		}
 		if m = l.Machines[0]; m.Needed {
-			if err := lifecycle.Sleep(cmd.Context(), time.Second); err != nil {
+			if err := patience.Sleep(cmd.Context(), time.Second); err != nil {
 				return err
 			}
 		}

@@ -15,7 +15,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // repairs are what a node can be told to do, in the API's words and ours.
@@ -164,7 +164,7 @@ func (c *client) awaitWorkers(cmd *cobra.Command, nodes nodeQuery, before map[wo
 		if err := progress.Show(progressOf(mine, busy)); err != nil {
 			return err
 		}
-		if err := lifecycle.Sleep(cmd.Context(), pause); err != nil {
+		if err := patience.Sleep(cmd.Context(), pause); err != nil {
 			return err
 		}
 	}

@@ -336,16 +336,3 @@ func announce(w io.Writer, dir string, c *Cluster, console, refusal string) {
 	fmt.Fprintf(w, "  AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=%s \\\n    aws --endpoint-url %s s3 mb s3://first-bucket\n\nCtrl-C stops it.\n",
 		c.AccessKey, c.SecretKey, c.Region, c.S3[0])
 }
-
-// writeJSON replaces a file atomically; it holds secrets, so mode 0600.
-func writeJSON(path string, v any) error {
-	b, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		return err
-	}
-	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, append(b, '\n'), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
-}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // stopTimeout is how long a process may take to end after SIGTERM.
@@ -94,10 +95,8 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 	if s.restart == 0 {
 		return
 	}
-	select {
-	case <-ctx.Done():
+	if patience.Sleep(ctx, s.restart) != nil {
 		return
-	case <-time.After(s.restart):
 	}
 	s.mu.Lock()
 	stopping = s.stopping
@@ -117,7 +116,7 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 func (s *supervisor) save() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return writeJSON(filepath.Join(s.dir, datadir.ClusterFile), s.cluster)
+	return datadir.Write(s.dir, datadir.ClusterFile, s.cluster)
 }
 
 // stop ends all processes, in the reverse of the order in which they were planned,

@@ -5,14 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 func (a *app) dump() *cobra.Command {
@@ -101,19 +100,18 @@ func (d *dumping) partition(ctx context.Context, key string) error {
 // complete, or somebody else's stream.
 type output struct {
 	w    *bufio.Writer
-	file *os.File // nil: a stream
-	name string
+	file *atomicfile.File // nil: a stream
 }
 
 func create(stream io.Writer, name string) (*output, error) {
 	if name == "" {
 		return &output{w: bufio.NewWriter(stream)}, nil
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*") // mode 0600
+	f, err := atomicfile.Create(name)
 	if err != nil {
 		return nil, Usage{err}
 	}
-	return &output{bufio.NewWriter(f), f, name}, nil
+	return &output{bufio.NewWriter(f), f}, nil
 }
 
 // finish writes what is left; a file is durable then.
@@ -122,28 +120,13 @@ func (o *output) finish() error {
 	if o.file == nil || err != nil {
 		return err
 	}
-	if err := o.file.Sync(); err != nil {
-		return err
-	}
-	if err := o.file.Close(); err != nil {
-		return err
-	}
-	if err := os.Rename(o.file.Name(), o.name); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(o.name))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
+	return o.file.Commit()
 }
 
 // discard removes a file that was not finished.
 func (o *output) discard() {
 	if o.file != nil {
-		o.file.Close()
-		_ = os.Remove(o.file.Name()) // not there after finish
+		o.file.Discard()
 	}
 }
 

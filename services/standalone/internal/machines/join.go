@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // joinPause is between two tries to reach the machine that invites.
@@ -96,7 +96,7 @@ func (n *Network) apply(ctx context.Context, l Line, a application, tell func(st
 			tell("The machine that invites is not reached yet: " + why + ". Trying again.")
 			told = why
 		}
-		if err := lifecycle.Sleep(ctx, joinPause); err != nil {
+		if err := patience.Sleep(ctx, joinPause); err != nil {
 			return nil, fmt.Errorf("the machine that invites was not reached: %s", why)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // link is a connection to another machine that stays: by it each hears of changed addresses
@@ -79,7 +79,7 @@ func (n *Network) keepLink(ctx context.Context, id ID) {
 // giveWay lets one of two machines begin that look for a link to each other.
 func (n *Network) giveWay(ctx context.Context, to ID) {
 	if n.self.String() > to.String() {
-		_ = lifecycle.Sleep(ctx, firstPause) // who calls looks at ctx
+		_ = patience.Sleep(ctx, firstPause) // who calls looks at ctx
 	}
 }
 

@@ -18,6 +18,8 @@ import (
 	"github.com/aws/smithy-go/auth"
 	smithyendpoints "github.com/aws/smithy-go/endpoints"
 	"github.com/aws/smithy-go/middleware"
+
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Store is how to reach an S3 store.
@@ -181,10 +183,8 @@ func again[T any](ctx context.Context, f func() (T, error)) (v T, err error) {
 	const attempts = 3
 	for i := range attempts {
 		if i > 0 {
-			select {
-			case <-ctx.Done():
+			if patience.Sleep(ctx, time.Second<<i) != nil {
 				return v, err
-			case <-time.After(time.Second << i):
 			}
 		}
 		if v, err = f(); err == nil || ctx.Err() != nil || errors.Is(err, errGone) || errors.Is(err, errWritten) || errors.Is(err, errHidden) || !transient(err) {

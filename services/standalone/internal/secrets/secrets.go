@@ -31,6 +31,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
 // Options say what to make.
@@ -236,19 +237,18 @@ func random(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// write replaces a file atomically. The authority's certificate is no secret.
+// write replaces a file atomically and durably. The authority's certificate is no secret.
 func (m *maker) write(name string, content []byte) error {
-	path := filepath.Join(m.Dir, name)
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-*") // mode 0600
+	f, err := atomicfile.Create(filepath.Join(m.Dir, name))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(f.Name()) }() // after the rename there is nothing to remove
+	defer f.Discard()
 	_, err = f.Write(content)
 	if err == nil && filepath.Base(name) == "ca.crt" {
 		err = f.Chmod(0o644)
 	}
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err != nil {
 		return err
 	}
 	if filepath.Dir(name) != "." {
@@ -256,7 +256,7 @@ func (m *maker) write(name string, content []byte) error {
 			return err
 		}
 	}
-	return os.Rename(f.Name(), path)
+	return f.Commit()
 }
 
 // own gives a file of a process to its user.

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -71,7 +72,7 @@ func (c *Client) movesOn(ctx context.Context, epoch uint64, errs []error) bool {
 		if c.moved(epoch) {
 			break
 		}
-		if !pause(ctx, ringPoll) {
+		if patience.SleepAbout(ctx, ringPoll) != nil {
 			return false
 		}
 	}

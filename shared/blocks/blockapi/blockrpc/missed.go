@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -35,7 +36,7 @@ func (c *Client) missed(nodes []object.NodeID) {
 // client closes there is one last try.
 func (c *Client) tell(node object.NodeID) {
 	for wait, open := calm, true; open; {
-		open = pause(c.open, wait)
+		open = patience.SleepAbout(c.open, wait) == nil
 		wait = calm
 		last := c.health.lastLeftOut(node)
 		if open && time.Since(last) < calm/2 {

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -140,7 +141,7 @@ func (w *write) passOn(ctx context.Context) {
 		telling.Go(func() {
 			for range words {
 				understood[i] = c.haveFetched(ctx, node, head)
-				if !fault.Is(understood[i], fault.Indeterminate) || !pause(ctx, minRetry) {
+				if !fault.Is(understood[i], fault.Indeterminate) || patience.SleepAbout(ctx, minRetry) != nil {
 					return
 				}
 			}

@@ -2,7 +2,6 @@ package blockrpc
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -169,14 +168,14 @@ func (w *write) run(ctx context.Context, decided func(error)) {
 		switch {
 		case q.reached():
 			// Of an older ring it would count for nothing.
-			if open := q.open(); asked == 0 || c.health.absent(open) || !w.hold() || !pause(ctx, retry) || c.moved(w.place.epoch) {
+			if open := q.open(); asked == 0 || c.health.absent(open) || !w.hold() || patience.SleepAbout(ctx, retry) != nil || c.moved(w.place.epoch) {
 				c.missed(open)
 				return
 			}
 		case err != nil:
 			decided(err)
 			return
-		case q.hopeless() || !pause(ctx, retry):
+		case q.hopeless() || patience.SleepAbout(ctx, retry) != nil:
 			decided(q.err(w.what))
 			return
 		case c.moved(w.place.epoch):
@@ -281,16 +280,4 @@ func (w *write) send(ctx context.Context, node object.NodeID) outcome {
 		err = fault.Wrap(kind, err, "node %s did not answer", node)
 	}
 	return outcome{node, err}
-}
-
-// pause waits about d; false when ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d/2 + rand.N(d))
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

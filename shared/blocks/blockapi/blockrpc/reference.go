@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -107,7 +108,7 @@ func (c *Client) referenceGroup(ctx context.Context, owner blockapi.Owner, g *pl
 			return errMoved
 		case len(r.all.open()) == 0 || r.all.hopeless():
 			return r.err()
-		case !pause(ctx, retry):
+		case patience.SleepAbout(ctx, retry) != nil:
 			if err != nil && len(r.all.failed) == 0 {
 				return fault.Wrap(fault.Unavailable, err, "reference blocks")
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/y"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -123,7 +124,7 @@ func (l damages) save(dir string) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
-		return errors.Join(err, os.RemoveAll(filepath.Join(dir, AsideDir)), syncPath(dir))
+		return errors.Join(err, os.RemoveAll(filepath.Join(dir, AsideDir)), atomicfile.Sync(dir))
 	}
 	return writeJSON(filepath.Join(dir, damageFile), map[string]any{"format": damageFormat, "damage": l})
 }
@@ -145,24 +146,7 @@ func writeJSON(path string, v any) error {
 	if err != nil {
 		return err
 	}
-	return replaceFile(path, b)
-}
-
-// replaceFile has all of data under path once it returns nil, and otherwise, or
-// after a crash, what was there before.
-func replaceFile(path string, data []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return syncPath(filepath.Dir(path))
+	return atomicfile.Write(path, b)
 }
 
 // Damage lists what the store has lost and has not got back, nil for nothing.

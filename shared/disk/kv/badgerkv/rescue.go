@@ -12,6 +12,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -105,7 +106,7 @@ func putBack(dir string, removed map[string]*os.File) error {
 		if ext := filepath.Ext(name); errors.Is(err, fs.ErrNotExist) && (ext == ".sst" || name == badger.ManifestFilename) {
 			var data []byte
 			if data, err = io.ReadAll(f); err == nil {
-				err = replaceFile(path, data)
+				err = atomicfile.Write(path, data)
 			}
 		} else {
 			err = nil

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -161,7 +162,7 @@ func (v *salvage) remakeManifest(damage error) error {
 	}
 	// "Bdgr", no magic number of ours, version 8 of Badger's format.
 	data := append([]byte("Bdgr\x00\x00\x00\x08"), record...)
-	if err := replaceFile(filepath.Join(v.dir, badger.ManifestFilename), data); err != nil {
+	if err := atomicfile.Write(filepath.Join(v.dir, badger.ManifestFilename), data); err != nil {
 		return err
 	}
 	return v.readManifest()
@@ -273,7 +274,7 @@ func (v *salvage) replace() error {
 		if err := os.Link(path, filepath.Join(aside, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		if err := replaceFile(path, data); err != nil {
+		if err := atomicfile.Write(path, data); err != nil {
 			return err
 		}
 	}
@@ -293,7 +294,7 @@ func (v *salvage) replace() error {
 			return err
 		}
 	}
-	return syncPath(v.dir)
+	return atomicfile.Sync(v.dir)
 }
 
 func (v *salvage) appendManifest(set *pb.ManifestChangeSet) error {

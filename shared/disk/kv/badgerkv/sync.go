@@ -8,6 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -46,19 +47,11 @@ func (s *Store) syncFiles() error {
 		return err
 	}
 	for _, path := range logs {
-		if err := syncPath(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := atomicfile.Sync(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	return syncPath(s.dir)
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return atomicfile.Sync(s.dir)
 }
 
 // removeEmpty removes what Badger refuses to open although nothing is in it: logs of

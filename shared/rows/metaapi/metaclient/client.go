@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/wire/outage"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -393,16 +394,7 @@ func (o *operation) pause(ctx context.Context, e register.Effect, began time.Tim
 		o.rings.Await(ctx, e.Epoch)
 		return
 	}
-	sleep(ctx, rand.N(longest))
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
+	_ = patience.Sleep(ctx, rand.N(longest)) // the next step looks at the context
 }
 
 // round sends one request to all members and hands in their answers until the
@@ -412,8 +404,8 @@ func (o *operation) round(ctx context.Context, e register.Effect) register.Effec
 	m := a.Message()
 	err := o.gather(ctx, e, m)
 	for stayed(err) && fault.Is(err, fault.Unavailable) && !o.over(ctx) {
-		o.err = err // it did not leave: the same round may be tried again
-		sleep(ctx, resendPause)
+		o.err = err                          // it did not leave: the same round may be tried again
+		_ = patience.Sleep(ctx, resendPause) // the next step looks at the context
 		err = o.gather(ctx, e, m)
 	}
 	switch {

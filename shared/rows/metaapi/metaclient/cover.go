@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/wire/outage"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // coverPause is how long to wait before nodes that failed are asked again.
@@ -117,7 +118,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 				last = err
 			}
 			clear(lost)
-			sleep(ctx, coverPause)
+			_ = patience.Sleep(ctx, coverPause) // the next step looks at the context
 			continue
 		}
 		err = f(ctx, p, nodes)
