@@ -8,7 +8,6 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
 	"hangar.example/hangar.git/services/gateway/internal/chunk"
-	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 )
 
@@ -93,7 +92,7 @@ func (x *expectations) readMD5(h sigv4.Headers) error {
 	}
 	sum, err := base64.StdEncoding.Strict().DecodeString(text)
 	if err != nil || n > 1 || len(sum) != md5.Size {
-		return invalid(objects.Tell(ErrInvalidDigest, objects.Fact{Name: "Content-MD5", Value: text}), "The Content-MD5 you specified was invalid.")
+		return invalid(tell(ErrInvalidDigest, Fact{Name: "Content-MD5", Value: text}), "The Content-MD5 you specified was invalid.")
 	}
 	x.md5 = sum
 	return nil

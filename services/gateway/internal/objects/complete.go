@@ -6,7 +6,6 @@ import (
 	"crypto/md5"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -221,7 +220,7 @@ func (s *Service) pickParts(ctx context.Context, in CompleteInput, as cipher, he
 	}
 	for i, p := range in.Parts {
 		if i > 0 && p.Number <= in.Parts[i-1].Number {
-			return nil, nil, named(fault.Invalid, Tell(ErrInvalidPartOrder, Fact{"UploadId", in.Upload.String()}),
+			return nil, nil, named(fault.Invalid, &Refusal{Err: ErrInvalidPartOrder, Upload: in.Upload.String()},
 				"part %d is listed after part %d", p.Number, in.Parts[i-1].Number)
 		}
 	}
@@ -249,10 +248,8 @@ func (s *Service) pickParts(ctx context.Context, in CompleteInput, as cipher, he
 	}
 	for _, p := range picked[:len(picked)-1] {
 		if p.Manifest.Size < s.cfg.MinPartBytes {
-			return nil, nil, named(fault.Invalid, Tell(ErrEntityTooSmall,
-				Fact{"ProposedSize", strconv.FormatInt(p.Manifest.Size, 10)}, Fact{"MinSizeAllowed", strconv.FormatInt(s.cfg.MinPartBytes, 10)},
-				Fact{"PartNumber", strconv.Itoa(p.number)}, Fact{"ETag", etag(p.MD5, 0)},
-			), "part %d has %d bytes, the least is %d", p.number, p.Manifest.Size, s.cfg.MinPartBytes)
+			return nil, nil, named(fault.Invalid, &Refusal{Err: ErrEntityTooSmall, Size: p.Manifest.Size, Limit: s.cfg.MinPartBytes, Part: p.number, ETag: etag(p.MD5, 0)},
+				"part %d has %d bytes, the least is %d", p.number, p.Manifest.Size, s.cfg.MinPartBytes)
 		}
 	}
 	return picked, unused, nil
@@ -280,9 +277,7 @@ func matchPart(want CompletePart, have record.PartHead, held versions.HeldUpload
 }
 
 func invalidPart(p CompletePart, held versions.HeldUpload, why string) error {
-	return named(fault.Invalid, Tell(ErrInvalidPart,
-		Fact{"UploadId", held.ID.String()}, Fact{"PartNumber", strconv.Itoa(p.Number)}, Fact{"ETag", bareETag(p.ETag)},
-	), "part %d %s", p.Number, why)
+	return named(fault.Invalid, &Refusal{Err: ErrInvalidPart, Upload: held.ID.String(), Part: p.Number, ETag: bareETag(p.ETag)}, "part %d %s", p.Number, why)
 }
 
 // assemble makes the object out of its parts.
@@ -309,7 +304,7 @@ func (s *Service) assemble(in CompleteInput, held versions.HeldUpload, parts []p
 		return head, body, tooLarge(head.Size, MaxObjectBytes)
 	}
 	if in.Size >= 0 && in.Size != head.Size {
-		return head, body, invalid("The provided 'x-amz-mp-object-size' header value %d does not match what was computed: %d", in.Size, head.Size)
+		return head, body, named(fault.Invalid, &Refusal{Err: ErrWrongSize, Size: head.Size, Limit: in.Size}, "%d bytes, not %d", head.Size, in.Size)
 	}
 	if err := checkMode(held.Head, in.FullObject); err != nil {
 		return head, body, err

@@ -24,23 +24,43 @@ var (
 	ErrCondition        = errors.New("a condition does not hold")
 	// ErrConflict: the object changed while what was to replace it, under a
 	// condition, was being uploaded.
-	ErrConflict  = errors.New("the object changed meanwhile")
+	ErrConflict = errors.New("the object changed meanwhile")
+	// ErrWrongSize: the parts do not add up to the size that the client stated.
+	ErrWrongSize = errors.New("size of the whole does not match")
 	ErrBadDigest = errors.New("checksum of the whole does not match")
 )
 
-// Fact is something that S3 tells beside the code of an error, under S3's name
-// for it.
-type Fact struct{ Name, Value string }
-
-// Told is an error that comes with facts.
-type Told struct {
-	Err   error
-	Facts []Fact
+// Refusal is one of the errors above with the things that it is about. Only the fields that
+// belong to Err are set.
+type Refusal struct {
+	Err error
+	// Key, Version and Upload name the object, its version, or the upload.
+	Key, Version, Upload string
+	// Part is a number of a part, ETag that part's, and Parts how many the object has.
+	Part, Parts int
+	ETag        string
+	// Size is that of the object or part in bytes, and Limit the size that it is held against.
+	Size, Limit int64
+	Range       Range
+	Condition   Condition
+	// OfSource says that Condition is about the source of a copy.
+	OfSource bool
 }
 
-func (t *Told) Error() string { return t.Err.Error() }
+func (r *Refusal) Error() string { return r.Err.Error() }
 
-func (t *Told) Unwrap() error { return t.Err }
+func (r *Refusal) Unwrap() error { return r.Err }
 
-// Tell adds facts to an error.
-func Tell(err error, facts ...Fact) error { return &Told{err, facts} }
+// Condition names a field of ReadConditions or WriteConditions.
+type Condition uint8
+
+// The conditions.
+const (
+	noCondition Condition = iota
+	IfMatch
+	IfNoneMatch
+	IfModifiedSince
+	IfUnmodifiedSince
+	IfSize
+	IfModifiedAt
+)

@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -65,7 +64,7 @@ func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f
 }
 
 func deleteMarker(at Location) error {
-	return named(fault.NotFound, Tell(ErrDeleteMarker, Fact{"ResourceType", "DeleteMarker"}), "version %s of %q", at.VersionID, at.Key)
+	return named(fault.NotFound, &Refusal{Err: ErrDeleteMarker}, "version %s of %q", at.VersionID, at.Key)
 }
 
 // info is what clients are told of what was found.
@@ -165,7 +164,7 @@ func locate(info *Info, body record.ObjectBody, rng *Range, part int) error {
 		last = info.Size - 1
 	}
 	if first >= info.Size || first > last {
-		return named(fault.Invalid, Tell(ErrInvalidRange, Fact{"ActualObjectSize", strconv.FormatInt(info.Size, 10)}),
+		return named(fault.Invalid, &Refusal{Err: ErrInvalidRange, Size: info.Size},
 			"the range lies outside of the object, which has %d bytes", info.Size)
 	}
 	info.Offset, info.Length = first, last-first+1
@@ -196,9 +195,7 @@ func locatePart(info *Info, body record.ObjectBody, number int) error {
 }
 
 func noSuchPart(number, count int) error {
-	return named(fault.Invalid, Tell(ErrInvalidPartNum,
-		Fact{"PartNumberRequested", strconv.Itoa(number)}, Fact{"ActualPartCount", strconv.Itoa(count)},
-	), "no part %d of %d", number, count)
+	return named(fault.Invalid, &Refusal{Err: ErrInvalidPartNum, Part: number, Parts: count}, "no part %d of %d", number, count)
 }
 
 // describePart is what is known of a part of an object.
@@ -213,46 +210,46 @@ func describePart(of *Info, p record.PartRef) PartInfo {
 func (c ReadConditions) check(info Info, now time.Time) error {
 	condition, modified := c.unfulfilled(info, now)
 	switch {
-	case condition == "":
+	case condition == noCondition:
 		return nil
 	case modified:
 		return unfulfilled(condition)
 	}
-	return named(fault.Precondition, ErrNotModified, "%s", condition)
+	return named(fault.Precondition, ErrNotModified, "as the client knows it")
 }
 
 // checkSource is check for the source of a copy, where no condition means
 // "not modified".
 func (c ReadConditions) checkSource(info Info, now time.Time) error {
-	if condition, _ := c.unfulfilled(info, now); condition != "" {
-		return unfulfilled("x-amz-copy-source-" + condition)
+	if condition, _ := c.unfulfilled(info, now); condition != noCondition {
+		return named(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition, OfSource: true}, "of the source")
 	}
 	return nil
 }
 
-// unfulfilled returns the first condition that does not hold, "" if all do, in the
+// unfulfilled returns the first condition that does not hold, noCondition if all do, in the
 // order of RFC 9110, section 13.2.2; modified says that the client knows another
 // state of the object than this one. Times are compared in whole seconds, as
 // headers carry them. One to come says nothing of changes since.
-func (c ReadConditions) unfulfilled(info Info, now time.Time) (condition string, modified bool) {
+func (c ReadConditions) unfulfilled(info Info, now time.Time) (condition Condition, modified bool) {
 	changed := info.Modified.Truncate(time.Second)
 	switch {
 	case c.IfMatch != "":
 		if !matches(c.IfMatch, info.ETag, false) {
-			return "If-Match", true
+			return IfMatch, true
 		}
 	case !c.IfUnmodifiedSince.IsZero() && changed.After(c.IfUnmodifiedSince):
-		return "If-Unmodified-Since", true
+		return IfUnmodifiedSince, true
 	}
 	switch {
 	case c.IfNoneMatch != "":
 		if matches(c.IfNoneMatch, info.ETag, true) {
-			return "If-None-Match", false
+			return IfNoneMatch, false
 		}
 	case !c.IfModifiedSince.IsZero() && !changed.After(c.IfModifiedSince) && !c.IfModifiedSince.After(now):
-		return "If-Modified-Since", false
+		return IfModifiedSince, false
 	}
-	return "", false
+	return noCondition, false
 }
 
 // matches reports whether a header's list of ETags (or *) has tag. ETags

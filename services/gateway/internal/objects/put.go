@@ -282,15 +282,15 @@ func (s *Service) checkHead(c WriteConditions, key string, head *record.ObjectHe
 		return noSuchKey(key)
 	case head == nil:
 		if !c.Since.IsZero() && deleted.After(c.Since) {
-			return conflict(key, "If-None-Match")
+			return conflict(key, IfNoneMatch)
 		}
 		return nil
 	case c.IfNoneMatchAny:
-		return unfulfilled("If-None-Match")
+		return unfulfilled(IfNoneMatch)
 	case c.Size != nil && *c.Size != head.Size:
-		return unfulfilled("x-amz-if-match-size")
+		return unfulfilled(IfSize)
 	case !c.Modified.IsZero() && !c.Modified.Equal(head.Modified) && !c.Modified.Equal(head.Modified.Truncate(time.Second)):
-		return unfulfilled("x-amz-if-match-last-modified-time")
+		return unfulfilled(IfModifiedAt)
 	case c.IfMatch == "":
 		return nil
 	}
@@ -298,17 +298,17 @@ func (s *Service) checkHead(c WriteConditions, key string, head *record.ObjectHe
 		if have, err := s.etag(head); err != nil {
 			return err
 		} else if want != have {
-			return unfulfilled("If-Match")
+			return unfulfilled(IfMatch)
 		}
 	}
 	if !c.Since.IsZero() && head.Modified.After(c.Since) {
-		return conflict(key, "If-Match")
+		return conflict(key, IfMatch)
 	}
 	return nil
 }
 
-func conflict(key, condition string) error {
-	return named(fault.Conflict, Tell(ErrConflict, Fact{"Condition", condition}, Fact{"Key", key}), "%q", key)
+func conflict(key string, condition Condition) error {
+	return named(fault.Conflict, &Refusal{Err: ErrConflict, Condition: condition, Key: key}, "%q", key)
 }
 
 // Delete implements Store.

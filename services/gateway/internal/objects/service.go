@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"log/slog"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -209,24 +208,22 @@ func named(k fault.Kind, err error, msg string, args ...any) error {
 }
 
 func noSuchKey(key string) error {
-	return named(fault.NotFound, Tell(ErrNoSuchKey, Fact{"Key", key}), "%q", key)
+	return named(fault.NotFound, &Refusal{Err: ErrNoSuchKey, Key: key}, "%q", key)
 }
 
 func noSuchUpload(upload object.VersionID) error {
 	id := upload.String()
-	return named(fault.NotFound, Tell(ErrNoSuchUpload, Fact{"UploadId", id}), "upload %s", id)
+	return named(fault.NotFound, &Refusal{Err: ErrNoSuchUpload, Upload: id}, "upload %s", id)
 }
 
-// unfulfilled says which condition does not hold, by the name of its header.
-func unfulfilled(condition string) error {
-	return named(fault.Precondition, Tell(ErrCondition, Fact{"Condition", condition}), "%s", condition)
+// unfulfilled says which condition does not hold.
+func unfulfilled(condition Condition) error {
+	return named(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition}, "of the object")
 }
 
 // tooLarge refuses what has more bytes than S3 allows.
 func tooLarge(size, most int64) error {
-	return named(fault.Invalid, Tell(ErrEntityTooLarge,
-		Fact{"ProposedSize", strconv.FormatInt(size, 10)}, Fact{"MaxSizeAllowed", strconv.FormatInt(most, 10)},
-	), "%d bytes; at most %d", size, most)
+	return named(fault.Invalid, &Refusal{Err: ErrEntityTooLarge, Size: size, Limit: most}, "%d bytes; at most %d", size, most)
 }
 
 func invalid(msg string, args ...any) error { return fault.New(fault.Invalid, msg, args...) }

@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
@@ -299,9 +298,7 @@ func (s *Service) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInf
 			return err
 		}
 		if rng := in.Range; rng != nil && (rng.First < 0 || rng.Last < 0 || rng.Last >= info.Size) {
-			return named(fault.Invalid, Tell(ErrCopyRange,
-				Fact{"ArgumentName", "x-amz-copy-source-range"}, Fact{"ArgumentValue", fmt.Sprintf("bytes=%d-%d", rng.First, rng.Last)},
-			), "Range specified is not valid for source object of size: %d", info.Size)
+			return named(fault.Invalid, &Refusal{Err: ErrCopyRange, Range: *rng}, "Range specified is not valid for source object of size: %d", info.Size)
 		}
 		if err := locate(info, body, in.Range, 0); err != nil {
 			return err

@@ -266,9 +266,9 @@ func CheckVersion(id string) error {
 }
 
 func invalidVersion(id string) error {
-	return named(fault.Invalid, Tell(ErrInvalidVersion, Fact{"ArgumentName", "versionId"}, Fact{"ArgumentValue", id}), "Invalid version id specified")
+	return named(fault.Invalid, &Refusal{Err: ErrInvalidVersion, Version: id}, "Invalid version id specified")
 }
 
 func noSuchVersion(at Location) error {
-	return named(fault.NotFound, Tell(ErrNoSuchVersion, Fact{"Key", at.Key}, Fact{"VersionId", at.VersionID}), "version %s of %q", at.VersionID, at.Key)
+	return named(fault.NotFound, &Refusal{Err: ErrNoSuchVersion, Key: at.Key, Version: at.VersionID}, "version %s of %q", at.VersionID, at.Key)
 }

@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -175,14 +176,13 @@ func describe(err error) *webapi.Error {
 	if errors.Is(e.Cause, setting.ErrMalformed) || e.Code == locked {
 		e.Detail = "" // S3 does not say more
 	}
-	var told *objects.Told
-	if e.Extra == nil && errors.As(e.Cause, &told) {
-		if e.Code != invalidArgument { // which has no words of its own
+	if facts := factsOf(e.Cause); e.Extra == nil && facts != nil {
+		if e.Extra = facts; e.Code != invalidArgument { // which has no words of its own
 			e.Detail = ""
 		}
-		for _, f := range told.Facts {
-			e.Extra = append(e.Extra, httpd.Field(f))
-		}
+	}
+	if r, ok := errors.AsType[*objects.Refusal](e.Cause); ok && errors.Is(r, objects.ErrWrongSize) {
+		e.Detail = fmt.Sprintf("The provided 'x-amz-mp-object-size' header value %d does not match what was computed: %d", r.Limit, r.Size)
 	}
 	var tag *setting.TagError
 	if errors.As(e.Cause, &tag) {

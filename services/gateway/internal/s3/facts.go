@@ -1,0 +1,71 @@
+package s3
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"hangar.example/hangar.git/services/gateway/internal/content"
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+)
+
+// conditionHeaders are the headers in which conditions come.
+var conditionHeaders = map[objects.Condition]string{
+	objects.IfMatch: "If-Match", objects.IfNoneMatch: "If-None-Match",
+	objects.IfModifiedSince: "If-Modified-Since", objects.IfUnmodifiedSince: "If-Unmodified-Since",
+	objects.IfSize: "x-amz-if-match-size", objects.IfModifiedAt: "x-amz-if-match-last-modified-time",
+}
+
+// factsOf are the elements that S3 adds to the document of an error; nil for none.
+func factsOf(err error) (facts []httpd.Field) {
+	if told, ok := errors.AsType[*content.Told](err); ok {
+		for _, f := range told.Facts {
+			facts = append(facts, httpd.Field(f))
+		}
+	} else if r, ok := errors.AsType[*objects.Refusal](err); ok {
+		for pair := range slices.Chunk(elementsOf(r), 2) {
+			facts = append(facts, httpd.Field{Name: pair[0], Value: pair[1]})
+		}
+	}
+	return facts
+}
+
+// elementsOf names what a refusal is about as S3 does: names and texts in turn.
+func elementsOf(r *objects.Refusal) []string {
+	size, limit, part := strconv.FormatInt(r.Size, 10), strconv.FormatInt(r.Limit, 10), strconv.Itoa(r.Part)
+	condition := conditionHeaders[r.Condition]
+	if r.OfSource {
+		condition = hdrCopySource + "-" + condition
+	}
+	switch r.Err { //nolint:errorlint // the field holds one of these, unwrapped
+	case objects.ErrNoSuchKey:
+		return []string{"Key", r.Key}
+	case objects.ErrNoSuchVersion:
+		return []string{"Key", r.Key, "VersionId", r.Version}
+	case objects.ErrInvalidVersion:
+		return []string{"ArgumentName", "versionId", "ArgumentValue", r.Version}
+	case objects.ErrDeleteMarker:
+		return []string{"ResourceType", "DeleteMarker"}
+	case objects.ErrNoSuchUpload, objects.ErrInvalidPartOrder:
+		return []string{"UploadId", r.Upload}
+	case objects.ErrInvalidPart:
+		return []string{"UploadId", r.Upload, "PartNumber", part, "ETag", r.ETag}
+	case objects.ErrInvalidPartNum:
+		return []string{"PartNumberRequested", part, "ActualPartCount", strconv.Itoa(r.Parts)}
+	case objects.ErrEntityTooSmall:
+		return []string{"ProposedSize", size, "MinSizeAllowed", limit, "PartNumber", part, "ETag", r.ETag}
+	case objects.ErrEntityTooLarge:
+		return []string{"ProposedSize", size, "MaxSizeAllowed", limit}
+	case objects.ErrInvalidRange:
+		return []string{"ActualObjectSize", size}
+	case objects.ErrCopyRange:
+		return []string{"ArgumentName", "x-amz-copy-source-range", "ArgumentValue", fmt.Sprintf("bytes=%d-%d", r.Range.First, r.Range.Last)}
+	case objects.ErrCondition:
+		return []string{"Condition", condition}
+	case objects.ErrConflict:
+		return []string{"Condition", condition, "Key", r.Key}
+	}
+	return nil
+}
