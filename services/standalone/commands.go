@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/services/standalone/internal/dev"
+	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -35,8 +36,9 @@ type commands struct{ version string }
 
 func (c commands) Server(ctx context.Context, dir string) error { return c.serve(ctx, dir, nil) }
 
-func (c commands) Join(ctx context.Context, dir, line, zone string) error {
-	return c.serve(ctx, dir, &Invited{line, zone})
+func (c commands) Join(ctx context.Context, dir string, o cli.JoinOptions) error {
+	part := machines.Part{Services: o.Services, Witness: o.Witness}
+	return c.serve(ctx, dir, &Invited{machines.Request{Line: o.Line, Zone: o.Zone, Part: part}, o.Only})
 }
 
 func (c commands) serve(ctx context.Context, dir string, invited *Invited) error {

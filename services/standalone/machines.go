@@ -33,7 +33,11 @@ const (
 const usualZone = "local"
 
 // Invited is what `hangar join` was given.
-type Invited struct{ Line, Zone string }
+type Invited struct {
+	machines.Request
+	// Only ends the run once the machine is let in: a service will serve.
+	Only bool
+}
 
 // join makes the data directory that of a machine in the cluster that c was invited to.
 func (c *Config) join(ctx context.Context) error {
@@ -41,7 +45,7 @@ func (c *Config) join(ctx context.Context) error {
 		return fmt.Errorf("%s holds a store of its own, which cannot become part of another: choose an empty folder, then copy its buckets with hangar import", c.Dir)
 	}
 	tell := func(what string) { fmt.Fprintln(c.Out, what) }
-	return machines.Join(ctx, c.machine(), c.Invited.Line, c.Invited.Zone, tell, func(a machines.Access) error {
+	return machines.Join(ctx, c.machine(), c.Invited.Request, tell, func(a machines.Access) error {
 		return datadir.WriteAccess(c.Dir, datadir.Access{AccessKey: a.AccessKey, Bucket: a.Bucket, Loopback: true})
 	})
 }
@@ -52,14 +56,14 @@ func (c *Config) machine() machines.Options {
 	if err != nil {
 		name = "unknown"
 	}
-	return machines.Options{Dir: c.Dir, Listen: c.ClusterAddr, Announce: c.ClusterAnnounce, Name: name}
+	return machines.Options{Dir: c.Dir, Listen: c.ClusterAddr, Announce: c.ClusterAnnounce, Peers: c.ClusterPeers, Name: name}
 }
 
 // meetOthers connects the machine with the others of its cluster, if it belongs to one. It
 // returns once that is reached which has the control state.
 func (s *server) meetOthers(ctx context.Context) (err error) {
 	o := s.c.machine()
-	o.Log = s.t.Logger
+	o.Log, o.Now = s.t.Logger, s.now
 	o.Access = func() machines.Access {
 		a, err := datadir.ReadAccess(s.c.Dir)
 		if err != nil {
@@ -227,12 +231,3 @@ func (s *server) invite(ctx context.Context, addrs []string) (string, error) {
 	return line, fault.Wrap(fault.Internal, err, "invite")
 }
 
-// welcome tells whoever typed `hangar join` what comes next.
-func (s *server) welcome() string {
-	hangar := "hangar --data " + s.c.Dir
-	next := fmt.Sprintf("This machine belongs to the cluster now, in zone %s, and stores nothing yet. Its part is proposed. To see it: %s layout show. To have it so: %s layout apply", s.c.Zone, hangar, hangar)
-	if s.mirror.View().Cluster.ReplicationFactor == 1 {
-		next += "\nThe cluster keeps one copy of everything: what lies on this machine then is nowhere else."
-	}
-	return next
-}

@@ -66,9 +66,11 @@ type Outlook struct {
 
 // Safety is what the copies of everything are good for.
 type Safety struct {
-	Copies int            `json:"copies"`
-	Away   plan.Tolerance `json:"mayBeAway" jsonschema:"any so many, while everything is read and written"`
-	Lost   plan.Tolerance `json:"mayBeLost" jsonschema:"any so many for good, and nothing with them"`
+	Copies     int            `json:"copies"`
+	MetaCopies int            `json:"metadataCopies"`
+	Witness    bool           `json:"witness" jsonschema:"a witness stands in for a block node that is away"`
+	Away       plan.Tolerance `json:"mayBeAway" jsonschema:"any so many, while everything is read and written"`
+	Lost       plan.Tolerance `json:"mayBeLost" jsonschema:"any so many for good, and nothing with them"`
 }
 
 // LayoutHistory is the answer of GetClusterLayoutHistory.

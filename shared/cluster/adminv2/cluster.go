@@ -83,6 +83,8 @@ type AssignedRole struct {
 	Zone     string   `json:"zone"`
 	Tags     []string `json:"tags"`
 	Capacity *int64   `json:"capacity"`
+	// Witness is an extension.
+	Witness bool `json:"witness,omitempty" jsonschema:"the block node stores blocks only while another node lacks them"`
 }
 
 // FreeSpace is the room of a disk in bytes.

@@ -56,6 +56,8 @@ type LayoutParameters struct {
 	Partitions int `json:"partitions,omitempty" jsonschema:"how many there are; 4096 makes more of them"`
 	// Copies is an extension: of everything. Their number may change.
 	Copies int `json:"copies,omitempty" jsonschema:"how many copies there are of everything, 1 to 7"`
+	// MetadataCopies is an extension: of rows, where they have more than Copies.
+	MetadataCopies int `json:"metadataCopies,omitempty" jsonschema:"how many copies there are of metadata, if more than of content. Left out of a change of copies: as many as of content, and one more beside a witness"`
 	// Consistency is an extension. It is not staged: it holds at once.
 	Consistency control.Consistency `json:"consistency,omitempty"`
 }
@@ -75,6 +77,7 @@ type StagedRole struct {
 	Zone     *string  `json:"zone,omitempty"`
 	Tags     []string `json:"tags,omitzero"`
 	Capacity **int64  `json:"capacity,omitzero" jsonschema:"null for a node that keeps no data"`
+	Witness  bool     `json:"witness,omitempty"`
 }
 
 // RoleChange is a change of a role to be staged.
@@ -85,6 +88,7 @@ type RoleChange struct {
 	Zone     *string  `json:"zone,omitempty"`
 	Capacity *int64   `json:"capacity,omitempty" jsonschema:"null for a node that keeps no data"`
 	Tags     []string `json:"tags,omitempty"`
+	Witness  *bool    `json:"witness,omitempty" jsonschema:"makes a block node the witness, or a node like the others; absent: as it is"`
 }
 
 // ClusterLayout is the layout in force and what is staged.

@@ -21,6 +21,7 @@ type Machine struct {
 	Control   bool     `json:"control" jsonschema:"it is one of those that keep buckets, keys and layout"`
 	Nodes     []string `json:"nodes" jsonschema:"what stores something on it"`
 	Needed    bool     `json:"needed" jsonschema:"it stores what has to be moved before it may go"`
+	Witness   bool     `json:"witness,omitempty" jsonschema:"its block node is the witness of the layout"`
 	// Partitions and OnlyCopies count those of rows and of blocks.
 	Partitions int `json:"partitions" jsonschema:"of how many partitions it has a copy, of metadata and of blocks"`
 	OnlyCopies int `json:"onlyCopies" jsonschema:"of how many of them no other machine that is up has one"`

@@ -9,9 +9,10 @@ import (
 
 // PlannedCluster is the body of PlanCluster. What is left out is as in hangar plan.
 type PlannedCluster struct {
-	Nodes  []PlannedNode `json:"nodes"`
-	Copies int           `json:"copies,omitempty"`
-	Mbit   float64       `json:"mbit,omitempty" jsonschema:"Mbit/s at which a node takes copies"`
+	Nodes   []PlannedNode `json:"nodes"`
+	Copies  int           `json:"copies,omitempty"`
+	Witness bool          `json:"witness,omitempty" jsonschema:"a witness stands in a place of its own, besides the nodes"`
+	Mbit    float64       `json:"mbit,omitempty" jsonschema:"Mbit/s at which a node takes copies"`
 	// Objects is how many there will be, of ObjectBytes each.
 	Objects       int64   `json:"objects,omitempty" jsonschema:"how many there will be; left out: as many as fit in"`
 	ObjectBytes   int64   `json:"objectBytes,omitempty" jsonschema:"size of an average one"`
@@ -29,7 +30,7 @@ type PlannedNode struct {
 
 // Cluster is what is asked about.
 func (p *PlannedCluster) Cluster() plan.Cluster {
-	c := plan.Cluster{Copies: p.Copies}
+	c := plan.Cluster{Copies: p.Copies, Witness: p.Witness}
 	c.Bandwidth, c.Objects, c.ObjectBytes, c.DiskFailures = int64(p.Mbit*1e6/8), p.Objects, p.ObjectBytes, p.DiskFailures
 	c.Attention = time.Duration(p.AttentionDays * 24 * float64(time.Hour))
 	if p.Partitions > 1 {

@@ -73,7 +73,7 @@ func (l *Layout) Begin(p Placement, now time.Time) (Layout, error) {
 		}
 		ring := next.Ring(s)
 		if ring.Epoch == 0 {
-			*ring = layout.Ring{Epoch: 1, Bits: a.Bits(), Nodes: a.Nodes, Assign: a.Assign}
+			*ring = layout.Ring{Epoch: 1, Bits: a.Bits(), Nodes: a.Nodes, Assign: a.Assign, Witness: a.Witness}
 			if p.Bits != ring.Bits {
 				ring.Born = p.Bits
 			}
@@ -125,7 +125,11 @@ func (l *Layout) Replace(old, by object.NodeID, now time.Time) (Layout, error) {
 		if i := slices.Index(nodes, old); i >= 0 {
 			nodes[i] = by
 		}
-		return layout.Assignment{Nodes: nodes, Assign: r.Assign}
+		a := layout.Assignment{Nodes: nodes, Assign: r.Assign, Witness: r.Witness}
+		if a.Witness == old {
+			a.Witness = by
+		}
+		return a
 	}
 	p.Meta, p.Blocks = replaced(&l.Meta), replaced(&l.Blocks)
 	return l.Begin(p, now)

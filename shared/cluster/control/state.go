@@ -169,6 +169,8 @@ type Role struct {
 	// CapacityBytes is how much the node may hold, relative to the others.
 	CapacityBytes int64    `json:"capacityBytes"`
 	Tags          []string `json:"tags,omitempty"`
+	// Witness says that a block node stores blocks only while another node lacks them.
+	Witness bool `json:"witness,omitempty"`
 }
 
 // Bystander is a role that places nothing: that of a node without capacity, as gateways
@@ -240,11 +242,14 @@ type StagedLayout struct {
 	PartitionBits uint8 `json:"partitionBits,omitempty"`
 	// Copies of everything to apply, 0 to keep their number.
 	Copies int `json:"copies,omitempty"`
+	// MetaCopies is the number of copies of rows to apply, 0 to have that follow from Copies.
+	MetaCopies int `json:"metaCopies,omitempty"`
 }
 
 // IsEmpty reports whether nothing is staged.
 func (s *StagedLayout) IsEmpty() bool {
-	return s == nil || len(s.Changes) == 0 && len(s.Bystanders) == 0 && s.ZoneRedundancy == nil && s.PartitionBits == 0 && s.Copies == 0
+	return s == nil || len(s.Changes) == 0 && len(s.Bystanders) == 0 && s.ZoneRedundancy == nil && s.PartitionBits == 0 &&
+		s.Copies == 0 && s.MetaCopies == 0
 }
 
 // Token is an admin token, known only by its hash.

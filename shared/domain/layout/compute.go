@@ -42,6 +42,8 @@ type Assignment struct {
 	PartitionBytes int64
 	// Moves is how many replicas sit on a node that did not hold them before.
 	Moves int
+	// Witness, unless zero, is the node that WithWitness added to every partition.
+	Witness object.NodeID
 }
 
 // Bits gives the number of partitions.

@@ -95,6 +95,10 @@ type Ring struct {
 	// that finds an epoch later than the one it remembers was away in between,
 	// and must drop what it holds before it counts as a member.
 	Since [][]uint64 `json:"since,omitempty"`
+	// Witness, unless zero, is a member of every set of Assign that keeps no lasting copies,
+	// and NextWitness the same of Next. Only rings of blocks have a witness: see witness.go.
+	Witness     object.NodeID `json:"witness,omitzero"`
+	NextWitness object.NodeID `json:"nextWitness,omitzero"`
 }
 
 // Joint reports whether a change of the assignment is under way.
@@ -133,19 +137,19 @@ func (r *Ring) Gains(p Partition) (nodes []object.NodeID) {
 	return nodes
 }
 
-// Changes reports whether p has other members in the next assignment.
+// Changes reports whether p has other members, or another witness, in the next assignment.
 func (r *Ring) Changes(p Partition) bool {
 	if !r.Joint() {
 		return false
 	}
-	return len(r.Assign[p]) != len(r.Next[p]) || len(r.Gains(p)) > 0
+	return len(r.Assign[p]) != len(r.Next[p]) || len(r.Gains(p)) > 0 || r.Witness != r.NextWitness
 }
 
 // Shrinks reports whether p has fewer members in the next assignment.
 func (r *Ring) Shrinks(p Partition) bool { return r.Joint() && len(r.Next[p]) < len(r.Assign[p]) }
 
-// Copies is how many members a partition has, or is to have once a change under way has
-// ended; 0 without an assignment. Some partitions may have fewer: see Without.
+// Copies is how many members a partition has besides a witness, or is to have once a change
+// under way has ended; 0 without an assignment. Some partitions may have fewer: see Without.
 func (r *Ring) Copies() (most int) {
 	if r == nil {
 		return 0
@@ -156,6 +160,9 @@ func (r *Ring) Copies() (most int) {
 	}
 	for _, set := range sets {
 		most = max(most, len(set))
+	}
+	if _, has := r.FinalWitness(); has {
+		most--
 	}
 	return most
 }
@@ -178,7 +185,7 @@ func (r *Ring) Moves() (partitions int) {
 // it is at rest, and only as the beginning of a change: Begin makes the epoch by which
 // nodes learn of it.
 func (r *Ring) Split(bits uint8) *Ring {
-	split := &Ring{Epoch: r.Epoch, Bits: bits, Born: r.Bits, Nodes: r.Nodes}
+	split := &Ring{Epoch: r.Epoch, Bits: bits, Born: r.Bits, Nodes: r.Nodes, Witness: r.Witness}
 	parts := 1 << (bits - r.Bits)
 	for p, set := range r.Assign {
 		split.Assign = append(split.Assign, slices.Repeat([][]uint16{set}, parts)...)
@@ -279,6 +286,7 @@ func (r *Ring) Holds(p Partition, n object.NodeID) bool {
 // assignment a. Partitions keep the order of the members they keep.
 func (r *Ring) Begin(a Assignment) *Ring {
 	next := &Ring{Epoch: r.Epoch + 1, Bits: r.Bits, Born: r.Born, Nodes: slices.Clone(r.Nodes), Assign: r.Assign, Since: r.Since}
+	next.Witness, next.NextWitness = r.Witness, a.Witness
 	index := make(map[object.NodeID]uint16, len(r.Nodes))
 	for i, n := range next.Nodes {
 		index[n] = uint16(i)
@@ -302,11 +310,11 @@ func (r *Ring) Begin(a Assignment) *Ring {
 // End returns the ring, one epoch later, that a joint ring leads to; with
 // abort, the one it came from.
 func (r *Ring) End(abort bool) *Ring {
-	to := r.Next
+	to, witness := r.Next, r.NextWitness
 	if abort {
-		to = r.Assign
+		to, witness = r.Assign, r.Witness
 	}
-	end := &Ring{Epoch: r.Epoch + 1, Bits: r.Bits, Born: r.Born}
+	end := &Ring{Epoch: r.Epoch + 1, Bits: r.Bits, Born: r.Born, Witness: witness}
 	index := map[object.NodeID]uint16{}
 	for p, set := range to {
 		members, since := make([]uint16, len(set)), make([]uint64, len(set))

@@ -102,7 +102,7 @@ func (f *Forecast) Choices(c Cluster) (all []Choice, err error) {
 		if copies == f.Copies {
 			continue
 		}
-		c.Copies, c.Zones = copies, 0
+		c.Copies, c.Zones, c.Witness = copies, 0, false
 		other, err := Make(c)
 		if err != nil {
 			return nil, err

@@ -6,6 +6,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -59,6 +60,8 @@ type Cluster struct {
 	Nodes []Node
 	// Copies of everything; 0 asks for three, or as many as there are nodes.
 	Copies int
+	// Witness says that a witness stands in a place of its own, besides Nodes.
+	Witness bool
 	// Zones that the copies of everything span at least; 0 asks for as many as possible.
 	Zones int
 	// PartitionBits as the cluster has them; 0 is what a new one has.
@@ -87,6 +90,8 @@ type Forecast struct {
 	Objects int64
 	// Needs is what a machine needs for the objects that were asked for.
 	Needs Needs
+	// Witness is what a witness does, or would do, for an even number of copies; else nil.
+	Witness *Witness
 	// placement is what it was computed from.
 	placement *layout.Ring
 	partition int64
@@ -126,6 +131,9 @@ func Make(c Cluster) (*Forecast, error) {
 	f.tolerate(&c)
 	f.risk(&c)
 	f.Needs = f.needs(&c)
+	if f.Witness = f.witness(&c, a); c.Witness {
+		f.Away = f.Witness.Away
+	}
 	return f, nil
 }
 
@@ -143,7 +151,12 @@ func (c *Cluster) complete() error {
 		}
 	}
 	if c.Copies == 0 {
-		c.Copies = min(3, len(c.Nodes))
+		if c.Copies = min(3, len(c.Nodes)); c.Witness {
+			c.Copies = 2
+		}
+	}
+	if c.Witness && c.Copies%2 == 1 {
+		return fault.New(fault.Invalid, "a witness needs an even number of copies, not %d", c.Copies)
 	}
 	if c.PartitionBits == 0 {
 		c.PartitionBits = layout.BitsFor(len(c.Nodes))
@@ -201,33 +214,35 @@ func (f *Forecast) share(c *Cluster) {
 
 // tolerate looks at every partition for the fewest nodes and zones that hold too many
 // of its copies.
-func (f *Forecast) tolerate(c *Cluster) {
+func (f *Forecast) tolerate(c *Cluster) { f.Away, f.Lost = Tolerated(f.placement, c.zones()) }
+
+// zones says where the nodes of a layout stand.
+func (c *Cluster) zones() map[object.NodeID]string {
 	zones := make(map[object.NodeID]string, len(c.Nodes))
 	for i, n := range c.Nodes {
 		zones[idOf(i)] = n.Zone
 	}
-	f.Away, f.Lost = Tolerated(f.placement, zones)
+	return zones
 }
 
 // Tolerated says how much may be away from an assignment while everything is read and
 // written as ever, and how much lost for good without anything being lost. zones is where
-// the nodes stand.
+// the nodes stand. A witness counts for what may be away, and not for what may be lost.
 func Tolerated(ring *layout.Ring, zones map[object.NodeID]string) (away, lost Tolerance) {
 	away = Tolerance{layout.MaxReplicationFactor, layout.MaxReplicationFactor}
 	lost = away
 	for _, set := range ring.Assign {
-		in := map[string]int{}
+		members, keepers, others := map[string]int{}, map[string]int{}, -1
 		for _, n := range set {
-			in[zones[ring.Nodes[n]]]++
+			node := ring.Nodes[n]
+			if members[zones[node]]++; node != ring.Witness {
+				keepers[zones[node]]++
+				others++
+			}
 		}
-		copies := make([]int, 0, len(in))
-		for _, n := range in {
-			copies = append(copies, n)
-		}
-		slices.SortFunc(copies, func(a, b int) int { return b - a })
 		minority := (len(set) - 1) / 2
-		away = away.Least(Tolerance{minority, harmless(copies, minority)})
-		lost = lost.Least(Tolerance{len(set) - 1, harmless(copies, len(set)-1)})
+		away = away.Least(Tolerance{minority, harmless(members, minority)})
+		lost = lost.Least(Tolerance{others, harmless(keepers, others)})
 	}
 	return away, lost
 }
@@ -239,8 +254,8 @@ func (t Tolerance) Least(other Tolerance) Tolerance {
 
 // harmless is how many of the zones with the most copies may go before more than most
 // copies are gone.
-func harmless(copies []int, most int) (zones int) {
-	for _, n := range copies {
+func harmless(copies map[string]int, most int) (zones int) {
+	for _, n := range slices.Backward(slices.Sorted(maps.Values(copies))) {
 		if most -= n; most < 0 {
 			break
 		}

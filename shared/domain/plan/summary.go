@@ -14,6 +14,7 @@ type Summary struct {
 	Needs                NeedsSummary  `json:"needs"`
 	Growth               GrowthSummary `json:"growth"`
 	Choices              []Choice      `json:"choices" jsonschema:"what would fit in with other numbers of copies"`
+	Witness              *Witness      `json:"witness,omitempty" jsonschema:"what a small further machine does, or would do, for an even number of copies"`
 	Assumed              Assumed       `json:"assumed"`
 }
 
@@ -57,7 +58,7 @@ type NodeSummary struct {
 // Summary writes the forecast of a cluster.
 func (f *Forecast) Summary(c Cluster) (Summary, error) {
 	s := Summary{
-		Copies: f.Copies, UsableBytes: f.Usable, Objects: f.Objects, MayBeAway: f.Away, MayBeLost: f.Lost,
+		Copies: f.Copies, UsableBytes: f.Usable, Objects: f.Objects, MayBeAway: f.Away, MayBeLost: f.Lost, Witness: f.Witness,
 		ObjectLossPerYear: f.ObjectLoss, AnyObjectLossPerYear: f.AnyLoss, RepairSeconds: int64(f.Repair.Seconds()),
 	}
 	for _, n := range f.Nodes {

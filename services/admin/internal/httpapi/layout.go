@@ -54,7 +54,7 @@ func updateClusterLayout(c call, in adminv2.LayoutUpdate) (none adminv2.ClusterL
 		changes = append(changes, change)
 	}
 	p := cmp.Or(in.Parameters, &adminv2.LayoutParameters{})
-	staged := ops.Parameters{Partitions: p.Partitions, Copies: p.Copies}
+	staged := ops.Parameters{Partitions: p.Partitions, Copies: p.Copies, MetaCopies: p.MetadataCopies}
 	if p.ZoneRedundancy != nil {
 		staged.ZoneRedundancy = new(int(*p.ZoneRedundancy))
 	}
@@ -94,7 +94,7 @@ func parseRole(r adminv2.RoleChange) (none ops.StagedRole, _ error) {
 	case r.Remove != nil || r.Zone == nil:
 		return none, invalid("node " + r.ID + ": give a zone, or remove: true")
 	}
-	return ops.StagedRole{ID: id, Service: r.Service, Zone: *r.Zone, CapacityBytes: r.Capacity, Tags: r.Tags}, nil
+	return ops.StagedRole{ID: id, Service: r.Service, Zone: *r.Zone, CapacityBytes: r.Capacity, Tags: r.Tags, Witness: r.Witness}, nil
 }
 
 func previewClusterLayoutChanges(c call, _ nothing) (adminv2.LayoutPreview, error) {

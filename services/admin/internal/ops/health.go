@@ -125,6 +125,7 @@ func (o *Ops) Health() Health {
 		h.Status = Degraded
 	}
 	h.explain(v.Layout, up)
+	h.Warnings = append(h.Warnings, o.witnessWarnings(v.Layout)...)
 	h.Reasons = append(h.Reasons, h.Wrong...)
 	if len(h.Wrong) > 0 && h.Status == Healthy {
 		h.Status = Degraded

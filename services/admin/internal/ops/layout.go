@@ -41,6 +41,8 @@ type StagedRole struct {
 	Service, Zone string
 	CapacityBytes *int64
 	Tags          []string
+	// Witness makes a block node the witness, or a keeper; nil leaves the node as it is.
+	Witness *bool
 }
 
 // Parameters are what is to be so of the whole layout. The zero value of each keeps it.
@@ -49,6 +51,8 @@ type Parameters struct {
 	ZoneRedundancy *int
 	// Partitions is how many there are, Copies how many copies of everything.
 	Partitions, Copies int
+	// MetaCopies is how many copies there are of rows, if not as many as Copies makes.
+	MetaCopies int
 }
 
 // leastCapacity of a node that keeps data.
@@ -81,6 +85,9 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (Rece
 	if err := o.otherCopies(ctx, p.Copies); err != nil {
 		return Receipt{}, err
 	}
+	if err := o.mayDiffer(ctx, staged.Changes, p.MetaCopies); err != nil {
+		return Receipt{}, err
+	}
 	rev, err := o.store.StageLayout(ctx, func(s *control.StagedLayout) error {
 		for _, r := range roles {
 			unstage(s, r.ID)
@@ -93,11 +100,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (Rece
 			}
 		}
 		s.PartitionBits = max(s.PartitionBits, bits)
-		if p.Copies != 0 {
-			if s.Copies = p.Copies; o.copies(current, nil, ServiceMeta) == p.Copies && o.copies(current, nil, ServiceBlocks) == p.Copies {
-				s.Copies = 0
-			}
-		}
+		o.stageCopies(current, s, p)
 		if err := o.spans(current, s); err != nil {
 			return err
 		}
@@ -141,6 +144,10 @@ func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) er
 	}
 	if r.CapacityBytes != nil && service != "" {
 		c := control.RoleChange{Node: node, Role: &control.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags}}
+		c.Role.Witness = at >= 0 && l.Roles[at].Witness
+		if r.Witness != nil {
+			c.Role.Witness = *r.Witness
+		}
 		if err := o.completeRole(l, &c); err != nil {
 			return err
 		}
@@ -148,6 +155,9 @@ func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) er
 			s.Changes = append(s.Changes, c)
 		}
 		return nil
+	}
+	if r.Witness != nil && *r.Witness {
+		return fault.New(fault.Invalid, "a witness is a block node that runs and has a capacity, and node %s is not", r.ID)
 	}
 	b := control.Bystander{ID: r.ID, Zone: r.Zone, Tags: r.Tags}
 	if r.CapacityBytes != nil {
@@ -160,7 +170,7 @@ func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) er
 }
 
 func sameRole(a, b control.Role) bool {
-	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && slices.Equal(a.Tags, b.Tags)
+	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && a.Witness == b.Witness && slices.Equal(a.Tags, b.Tags)
 }
 
 // serviceOf is the service of a node by its role, or by what it says of itself; empty for
@@ -207,14 +217,6 @@ func (o *Ops) otherCopies(ctx context.Context, copies int) error {
 	return o.Require(ctx, feature.Copies, "Changing the number of copies")
 }
 
-// copies is how many copies of its data a service keeps once staged changes are applied.
-func (o *Ops) copies(current *control.Layout, s *control.StagedLayout, service string) int {
-	if s != nil && s.Copies != 0 {
-		return s.Copies
-	}
-	return cmp.Or(current.Ring(service).Copies(), o.View().Cluster.ReplicationFactor)
-}
-
 // spans refuses copies in more zones than there are copies.
 func (o *Ops) spans(current *control.Layout, s *control.StagedLayout) error {
 	zones, copies := current.ZoneRedundancy, o.copies(current, s, ServiceBlocks)
@@ -245,6 +247,8 @@ func (o *Ops) completeRole(current *control.Layout, c *control.RoleChange) error
 		return fault.New(fault.Invalid, "node %s needs a zone of 1 to 64 bytes", c.Node)
 	case r.CapacityBytes < 1:
 		return fault.New(fault.Invalid, "node %s needs a capacity", c.Node)
+	case r.Witness && r.Service != ServiceBlocks:
+		return fault.New(fault.Invalid, "node %s keeps metadata, and only a block node can be a witness", c.Node)
 	}
 	return nil
 }
@@ -275,6 +279,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, Receipt, e
 	rev, err := o.store.ApplyLayout(ctx, p.Layout, expect, staged)
 	if err == nil {
 		o.note(ctx, &p.Layout)
+		o.skipRemoved(ctx)
 	}
 	receipt, err := o.done(ctx, rev, err)
 	return p, receipt, err
@@ -326,6 +331,9 @@ func (o *Ops) place(current *control.Layout, changes *control.StagedLayout) (p L
 	least := to.Bits
 	if changes != nil {
 		least = max(least, changes.PartitionBits)
+	}
+	if err := o.checkCopies(current, changes, to.Roles); err != nil {
+		return p, err
 	}
 	if to.Meta, err = o.assign(current, &to, ServiceMeta, o.copies(current, changes, ServiceMeta), least); err != nil {
 		return p, err
@@ -409,7 +417,7 @@ func (o *Ops) assign(current *control.Layout, to *control.Placement, service str
 	// An abort may have left a service with fewer copies than the other has.
 	in := layout.Input{Bits: max(ring.Bits, least), ReplicationFactor: copies, ZoneRedundancy: min(to.ZoneRedundancy, copies)}
 	for _, r := range to.Roles {
-		if r.Service == service {
+		if r.Service == service && !r.Witness {
 			in.Nodes = append(in.Nodes, layout.Node{ID: r.Node, Zone: r.Zone, Capacity: r.CapacityBytes})
 		}
 	}
@@ -425,11 +433,15 @@ func (o *Ops) assign(current *control.Layout, to *control.Placement, service str
 		return layout.Assignment{}, fault.New(fault.Invalid, "a replication factor of %d needs at least as many %s nodes with a capacity, there are %d",
 			copies, service, len(in.Nodes))
 	}
-	return o.compute(in)
+	a, err := o.compute(in)
+	if witness := witnesses(to.Roles); err == nil && service == ServiceBlocks && len(witness) > 0 {
+		a = a.WithWitness(witness[0].Node)
+	}
+	return a, err
 }
 
 // PartitionUse tells, for a ring and roles, how many partitions each node
-// holds and the size that every partition may have at once.
+// holds and the size that every partition may have at once. A witness holds none.
 func PartitionUse(r *layout.Ring, roles []control.Role) (stored map[object.NodeID]int, partitionBytes int64) {
 	stored = map[object.NodeID]int{}
 	sets := r.Assign
@@ -440,6 +452,9 @@ func PartitionUse(r *layout.Ring, roles []control.Role) (stored map[object.NodeI
 		for _, i := range set {
 			stored[r.Nodes[i]]++
 		}
+	}
+	if witness, has := r.FinalWitness(); has {
+		delete(stored, witness)
 	}
 	partitionBytes = -1
 	for _, role := range roles {

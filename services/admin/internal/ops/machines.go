@@ -58,6 +58,8 @@ type MachineUse struct {
 	Held
 	// Needed says that it has to stay until its data is elsewhere.
 	Needed bool
+	// Witness says that the machine's block node is the witness.
+	Witness bool
 }
 
 // Invite makes an invitation for another machine.
@@ -94,6 +96,9 @@ func (o *Ops) Machines(ctx context.Context, word string) ([]MachineUse, error) {
 func (o *Ops) use(m Machine) MachineUse {
 	u := MachineUse{Machine: m, Held: held(o.View().Layout, m.Nodes, o.up())}
 	for _, n := range m.Nodes {
+		if l := o.View().Layout; l != nil && l.Blocks.Witness == n {
+			u.Witness = true
+		}
 		for _, s := range control.StorageServices {
 			u.Needed = u.Needed || o.Duty(s, n) != adminv2.DutyNone
 		}
@@ -115,7 +120,7 @@ func held(l *control.Layout, nodes []object.NodeID, up map[object.NodeID]bool) (
 				continue
 			}
 			h.Partitions++
-			if !slices.ContainsFunc(before, func(n object.NodeID) bool { return up[n] && !slices.Contains(nodes, n) }) {
+			if !slices.ContainsFunc(before, func(n object.NodeID) bool { return up[n] && n != ring.Witness && !slices.Contains(nodes, n) }) {
 				h.Alone++
 			}
 		}
@@ -220,6 +225,9 @@ func awaits(ring *layout.Ring, nodes []object.NodeID) bool {
 		sets := ring.Sets(layout.Partition(p))
 		for i, set := range sets {
 			left := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return slices.Contains(nodes, n) })
+			if i == 0 && len(left) < len(set) { // a witness is no source that makes up for a keeper
+				left = slices.DeleteFunc(left, func(n object.NodeID) bool { return n == ring.Witness })
+			}
 			if len(left) < set.Majority() || i > 0 && len(left) < len(set) {
 				return true
 			}

@@ -48,6 +48,16 @@ type NodeSpace struct {
 
 func gains(l *control.Layout, p int) []object.NodeID { return l.Blocks.Gains(layout.Partition(p)) }
 
+// keepers returns the replica sets of a partition without witnesses, and the keepers that only
+// the next set has.
+func keepers(ring *layout.Ring, p layout.Partition) (sets []layout.ReplicaSet, gained []object.NodeID) {
+	sets = ring.Sets(p)
+	for i, witness := range []object.NodeID{ring.Witness, ring.NextWitness}[:len(sets)] {
+		sets[i] = slices.DeleteFunc(sets[i], func(n object.NodeID) bool { return n == witness })
+	}
+	return sets, slices.DeleteFunc(slices.Clone(sets[len(sets)-1]), sets[0].Has)
+}
+
 // moves pairs, partition by partition, who gains it with who loses it, or with one that
 // keeps it.
 func (o *Ops) moves(service string, ring *layout.Ring) (moves []Move) {
@@ -55,7 +65,7 @@ func (o *Ops) moves(service string, ring *layout.Ring) (moves []Move) {
 	count := map[pair]int{}
 	for i := range ring.Next {
 		p := layout.Partition(i)
-		sets, gained := ring.Sets(p), ring.Gains(p)
+		sets, gained := keepers(ring, p)
 		for _, n := range sets[0] {
 			if len(gained) > 0 && !sets[1].Has(n) {
 				count[pair{n, gained[0]}]++
@@ -109,7 +119,7 @@ func space(service string, before, after *control.Layout) Space {
 	}
 	s.ZonesAfter = len(count)
 	for p := range to.Assign {
-		sets := to.Sets(layout.Partition(p))
+		sets, _ := keepers(to, layout.Partition(p))
 		spans := map[string]bool{}
 		for _, n := range sets[len(sets)-1] {
 			spans[zones[n]] = true
@@ -140,6 +150,9 @@ func (p *LayoutPlan) explain() {
 			change := fmt.Sprintf("%d", n.PartitionsAfter)
 			if n.PartitionsAfter != n.PartitionsBefore {
 				change = fmt.Sprintf("%d -> %d", n.PartitionsBefore, n.PartitionsAfter)
+			}
+			if witness, _ := p.Layout.Blocks.FinalWitness(); n.Node == witness {
+				change = "witness"
 			}
 			p.say("  %-16s  %-12s  %10s  %22s  %10s", n.Node.String()[:16], n.Zone, bytesText(n.Capacity), change, bytesText(n.UsableAfter))
 		}

@@ -30,7 +30,10 @@ type Outlook struct {
 
 // Safety is what the copies of everything are good for.
 type Safety struct {
-	Copies int
+	// Copies is of everything, MetaCopies of rows, which may be more.
+	Copies, MetaCopies int
+	// Witness says that a witness stands in for a block node that is away.
+	Witness bool
 	// Away may be missing while all is read and written, Lost for good without a loss.
 	Away, Lost plan.Tolerance
 }
@@ -56,10 +59,10 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *control.Layou
 		after := p.Layout.Ring(service)
 		for i := range after.Assign {
 			part := layout.Partition(i)
-			out.StoredBefore += size(part, after) * int64(len(after.Assign[i]))
-			sets := after.Sets(part)
+			sets, gains := keepers(after, part)
+			out.StoredBefore += size(part, after) * int64(len(sets[0]))
 			out.StoredAfter += size(part, after) * int64(len(sets[len(sets)-1]))
-			for _, n := range after.Gains(part) {
+			for _, n := range gains {
 				disk := cmp.Or(nodes[n].FileSystem, n.String())
 				disks[disk] = nodes[n]
 				gained[disk] += size(part, after)
@@ -132,7 +135,9 @@ func partitionHolds(ring *layout.Ring, held map[object.NodeID]int64) func(layout
 		parts := len(later.Assign) / len(ring.Assign)
 		for _, i := range ring.Assign[int(p)/parts] {
 			n := ring.Nodes[i]
-			most = max(most, held[n]/int64(stored[n])/int64(parts))
+			if stored[n] > 0 { // a witness holds no share
+				most = max(most, held[n]/int64(stored[n])/int64(parts))
+			}
 		}
 		return most
 	}
@@ -151,10 +156,10 @@ func safety(l *control.Layout) (s Safety) {
 		}
 		away, lost := plan.Tolerated(ring, zones)
 		if i == 0 {
-			s = Safety{ring.Copies(), away, lost}
+			s = Safety{Copies: ring.Copies(), MetaCopies: ring.Copies(), Away: away, Lost: lost}
 			continue
 		}
-		s = Safety{min(s.Copies, ring.Copies()), s.Away.Least(away), s.Lost.Least(lost)}
+		s.Copies, s.Witness, s.Away, s.Lost = min(s.Copies, ring.Copies()), ring.Witnessed(), s.Away.Least(away), s.Lost.Least(lost)
 	}
 	return s
 }
@@ -162,11 +167,14 @@ func safety(l *control.Layout) (s Safety) {
 // foretell says an outlook line by line.
 func (p *LayoutPlan) foretell() {
 	o := &p.Outlook
-	if o.Before.Copies != o.After.Copies && o.Before.Copies > 0 {
+	if o.Before.counts() != o.After.counts() && o.Before.Copies > 0 {
 		p.say("")
-		p.say("copies of everything: %d instead of %d", o.After.Copies, o.Before.Copies)
+		p.say("copies of everything: %s instead of %s", o.After.counts(), o.Before.counts())
 		p.say("  now:  %s", o.Before)
 		p.say("  then: %s", o.After)
+		if o.After.Witness {
+			p.say("  the witness stores what is written while a node is away; once its disk is full, such writes are refused")
+		}
 		if min(o.Before.Away.Nodes, o.After.Away.Nodes) == 0 && o.After.Away.Nodes > 0 {
 			p.say("  until the change has ended, no node may be away")
 		}
@@ -179,6 +187,18 @@ func (p *LayoutPlan) foretell() {
 	if o.Copied > 0 {
 		p.say("to be copied while everything goes on: about %s, in %s at %.0f Mbit/s into each node", bytesText(o.Copied), spanText(o.Takes), float64(o.Bandwidth)*8/1e6)
 	}
+}
+
+// counts words the numbers of copies.
+func (s Safety) counts() string {
+	text := fmt.Sprint(s.Copies)
+	if s.Witness {
+		text += " and a witness"
+	}
+	if s.MetaCopies != s.Copies {
+		text += fmt.Sprintf(" (%d of metadata)", s.MetaCopies)
+	}
+	return text
 }
 
 // String says what may fail.

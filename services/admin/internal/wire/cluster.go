@@ -13,7 +13,7 @@ import (
 
 // DescribeRole writes a role.
 func DescribeRole(r control.Role) adminv2.AssignedRole {
-	return adminv2.AssignedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, Tags: NonNil(r.Tags), Capacity: &r.CapacityBytes}
+	return adminv2.AssignedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, Tags: NonNil(r.Tags), Capacity: &r.CapacityBytes, Witness: r.Witness}
 }
 
 func describeBystander(b control.Bystander) adminv2.AssignedRole {

@@ -24,6 +24,9 @@ func DescribeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.Clu
 	meta, metaSize := ops.PartitionUse(&l.Meta, l.Roles)
 	blocks, blocksSize := ops.PartitionUse(&l.Blocks, l.Roles)
 	out.PartitionSize, out.Parameters.Partitions = blocksSize, len(l.Blocks.Assign)
+	if l.Meta.Copies() > l.Blocks.Copies() {
+		out.Parameters.MetadataCopies = l.Meta.Copies()
+	}
 	for _, r := range l.Roles {
 		role := adminv2.LayoutRole{AssignedRole: DescribeRole(r)}
 		if r.Service == ops.ServiceMeta {
@@ -43,6 +46,7 @@ func DescribeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.Clu
 		change := adminv2.StagedRole{ID: c.Node.Long(), Remove: c.Role == nil}
 		if r := c.Role; r != nil {
 			change.Service, change.Zone, change.Tags, change.Capacity = r.Service, &r.Zone, NonNil(r.Tags), new(&r.CapacityBytes)
+			change.Witness = r.Witness
 		}
 		out.StagedRoleChanges = append(out.StagedRoleChanges, change)
 	}
@@ -54,7 +58,7 @@ func DescribeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.Clu
 		out.StagedRoleChanges = append(out.StagedRoleChanges, change)
 	}
 	slices.SortFunc(out.StagedRoleChanges, func(a, b adminv2.StagedRole) int { return cmp.Compare(a.ID, b.ID) })
-	if staged.ZoneRedundancy != nil || staged.PartitionBits != 0 || staged.Copies != 0 {
+	if staged.ZoneRedundancy != nil || staged.PartitionBits != 0 || staged.Copies != 0 || staged.MetaCopies != 0 {
 		out.StagedParameters = parametersJSON(l.ZoneRedundancy)
 	}
 	if staged.ZoneRedundancy != nil {
@@ -63,8 +67,8 @@ func DescribeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.Clu
 	if staged.PartitionBits != 0 {
 		out.StagedParameters.Partitions = 1 << staged.PartitionBits
 	}
-	if staged.Copies != 0 {
-		out.StagedParameters.Copies = staged.Copies
+	if out.StagedParameters != nil {
+		out.StagedParameters.Copies, out.StagedParameters.MetadataCopies = staged.Copies, staged.MetaCopies
 	}
 	return out
 }

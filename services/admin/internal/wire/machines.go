@@ -13,6 +13,6 @@ func DescribeMachine(m ops.MachineUse) adminv2.Machine {
 	}
 	return adminv2.Machine{
 		ID: m.ID, Name: m.Name, Zone: m.Zone, Addresses: NonNil(m.Addrs), Here: m.Here, Up: m.Up, Control: m.Control, Nodes: nodes,
-		Needed: m.Needed, Partitions: m.Partitions, OnlyCopies: m.Alone,
+		Needed: m.Needed, Witness: m.Witness, Partitions: m.Partitions, OnlyCopies: m.Alone,
 	}
 }

@@ -135,7 +135,7 @@ func (c *Comparer) Round(ctx context.Context) error {
 	for i, together := 0, 1; i < ring.Partitions(); i += together {
 		p := layout.Partition((start + i) % ring.Partitions())
 		peers, member := others(ring, p, c.Self)
-		if together = 1; !member {
+		if together = 1; !member || ring.StandsBy(p, c.Self) {
 			continue
 		}
 		together = min(alike(ring, p, c.Self), ring.Partitions()-i)

@@ -3,6 +3,7 @@ package resync
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -19,14 +20,19 @@ const giveBytes = 16 << 10
 // reference once all members have confirmed that they hold it. What they lack
 // they fetch from here, or have found to be dead: then the hint that they send
 // has it collected here. Either way a later pass is done. The error says that
-// something is left.
+// something is left. A witness gives up its blocks in the same way, to the keepers.
 func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 	var errs []error
 	adopted := false
+	silent := map[object.NodeID]bool{} // members that failed to confirm: not asked again in this pass
 	for i := range ring.Partitions() {
 		p := layout.Partition(i)
 		members, member := others(ring, p, m.Self)
-		if member || len(members) == 0 {
+		if member && !ring.StandsBy(p, m.Self) || len(members) == 0 {
+			continue
+		}
+		members = slices.DeleteFunc(members, func(n object.NodeID) bool { return n == ring.Witness })
+		if slices.ContainsFunc(members, func(n object.NodeID) bool { return silent[n] }) {
 			continue
 		}
 		span := blockapi.PartitionSpan(p, ring.Bits)
@@ -43,7 +49,7 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 			}
 			adopted = true
 		}
-		if err := m.givePartition(ctx, ring.Epoch, members, span); err != nil {
+		if err := m.givePartition(ctx, ring.Epoch, members, span, silent); err != nil {
 			errs = append(errs, fault.Wrap(fault.KindOf(err), err, "giving up partition %d", p))
 		}
 		if ctx.Err() != nil {
@@ -53,7 +59,7 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 	return errors.Join(errs...)
 }
 
-func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []object.NodeID, span blockapi.Span) error {
+func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []object.NodeID, span blockapi.Span, silent map[object.NodeID]bool) error {
 	l := blockapi.Listing{Span: span, Bytes: giveBytes}
 	left := 0
 	for {
@@ -62,7 +68,7 @@ func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []objec
 		if err != nil {
 			return err
 		}
-		lacking, err := m.confirm(ctx, epoch, members, page.Entries)
+		lacking, err := m.confirm(ctx, epoch, members, page.Entries, silent)
 		if err != nil {
 			return err
 		}
@@ -92,8 +98,8 @@ func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []objec
 	return nil
 }
 
-// confirm asks all members; it returns what some of them lack.
-func (m *Mover) confirm(ctx context.Context, epoch uint64, members []object.NodeID, entries []blockapi.Entry) (map[int]bool, error) {
+// confirm asks all members; it returns what some of them lack. A member that fails is noted in silent.
+func (m *Mover) confirm(ctx context.Context, epoch uint64, members []object.NodeID, entries []blockapi.Entry, silent map[object.NodeID]bool) (map[int]bool, error) {
 	lacking := make(map[int]bool)
 	if len(entries) == 0 {
 		return lacking, nil
@@ -101,6 +107,7 @@ func (m *Mover) confirm(ctx context.Context, epoch uint64, members []object.Node
 	for _, n := range members {
 		some, err := m.Network.At(n).Confirm(ctx, epoch, m.Self, entries)
 		if err != nil {
+			silent[n] = true
 			return nil, err
 		}
 		for _, i := range some {

@@ -28,6 +28,8 @@ const (
 	filling = 2
 	// The wait before another try at what could not be filled or given up.
 	minMoveRetry, maxMoveRetry = time.Second, time.Minute
+	// handOverEvery is how often a witness looks in its index for blocks to give up.
+	handOverEvery = 30 * time.Second
 )
 
 // Mover fills the partitions that the node came to hold and gives up those that
@@ -91,7 +93,7 @@ func (m *Mover) Transfer(_ context.Context, t nodeapi.Transfer) (nodeapi.Progres
 	}
 	pr := nodeapi.Progress{Epoch: t.Epoch, Error: m.err}
 	for _, p := range t.Partitions {
-		if held, member := m.Store.Held(p); member && held.Complete && m.isSure(ring, p) {
+		if held, member := m.Store.Held(p); member && (ring.StandsBy(p, m.Self) || held.Complete && m.isSure(ring, p)) {
 			pr.Done = append(pr.Done, p)
 		}
 		if f := m.filled[p]; f != nil {
@@ -110,10 +112,10 @@ func (m *Mover) Transfer(_ context.Context, t nodeapi.Transfer) (nodeapi.Progres
 // isSure reports whether nothing of a partition is lost with the nodes that leave it. Where
 // as many come that is so: each of them has taken all there was. Where copies become fewer
 // those that stay may have missed what only the others took, and compare first. They do so
-// by order, hence once nothing is acknowledged any more that they do not hear of. The
-// caller holds mu.
+// by order, hence once nothing is acknowledged any more that they do not hear of. The same
+// holds beside a witness, which takes nothing over. The caller holds mu.
 func (m *Mover) isSure(ring *layout.Ring, p layout.Partition) bool {
-	if !ring.Shrinks(p) || !ring.Holds(p, m.Self) {
+	if !ring.Shrinks(p) && !ring.Witnessed() || !ring.Holds(p, m.Self) {
 		return true
 	}
 	if !m.sure[p] {
@@ -156,6 +158,9 @@ func (m *Mover) run(ctx context.Context) error {
 		err := m.Pass(ctx)
 		m.work.Idle()
 		wait := m.Interval
+		if witness, _ := m.Ring().FinalWitness(); witness == m.Self {
+			wait = min(wait, handOverEvery)
+		}
 		if err != nil {
 			wait, retry = retry, min(2*retry, maxMoveRetry)
 		} else {
@@ -212,7 +217,7 @@ func (m *Mover) Pass(ctx context.Context) error {
 		since, member := ring.JoinedAt(p, m.Self)
 		held, follows := m.Store.Held(p)
 		complete := follows && held.Complete && held.Since == since
-		if !member || complete && !m.doubts(p) {
+		if !member || ring.StandsBy(p, m.Self) || complete && !m.doubts(p) {
 			continue
 		}
 		g.Go(func() error {
@@ -260,8 +265,9 @@ func (m *Mover) fill(ctx context.Context, ring *layout.Ring, p layout.Partition,
 			break
 		}
 		from := origin{ring.Epoch, nodes}
-		err := m.pull(ctx, from, n, p, ring.Bits, true, was)
-		if err == nil {
+		// A witness never counts as complete: it may have come without taking anything over.
+		var err error
+		if n != ring.Witness && m.pull(ctx, from, n, p, ring.Bits, true, was) == nil {
 			complete++
 		} else {
 			err = m.pull(ctx, from, n, p, ring.Bits, false, was)

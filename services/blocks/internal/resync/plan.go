@@ -74,6 +74,9 @@ func Others(ring *layout.Ring, leaf blockapi.Leaf, self object.NodeID) (nodes []
 // may be left out; but one that was complete is one of those that meet every quorum. Nodes
 // in skip were declared dead, and are left out as long as the others meet every
 // quorum without them.
+//
+// A witness comes first: once listed it has adopted the epoch and drops nothing, and the
+// keepers that are listed later have each block that the witness dropped before.
 func sources(ring *layout.Ring, p layout.Partition, self object.NodeID, complete bool, skip []object.NodeID) (nodes []object.NodeID, enough int) {
 	sets := ring.Sets(p)
 	if len(sets) == 0 {
@@ -92,10 +95,13 @@ func sources(ring *layout.Ring, p layout.Partition, self object.NodeID, complete
 	if len(dead) >= sets[0].Majority() {
 		nodes = append(nodes, dead...)
 	}
+	if i := slices.Index(nodes, ring.Witness); i > 0 {
+		nodes[0], nodes[i] = nodes[i], nodes[0]
+	}
 	switch {
 	case !sets[0].Has(self):
 		return nodes, sets[0].Majority()
-	case complete:
+	case complete && self != ring.Witness:
 		return nodes, len(sets[0]) - sets[0].Majority()
 	}
 	return nodes, len(sets[0])

@@ -2,6 +2,10 @@ package cli
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +19,7 @@ func inviteCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "invite", GroupID: "cluster", Short: "Print a line with which another machine joins", Args: cobra.NoArgs,
 		Long: "Print a line for hangar join on another machine. It lets one machine in, once,\nwithin an hour. That machine may then do everything: give the line to nobody else.\n\n" +
-			"The other machine has to reach this one, on port 3901 unless HANGAR_CLUSTER_ADDR\nsays otherwise. If a router stands between them, have it pass that port on, and\nname it with --address.",
+			"The other machine has to reach this one, on port 3901 unless HANGAR_CLUSTER_ADDR\nsays otherwise. If a router stands between them, have it pass that port on, and\nname it with --address, which is remembered.",
 		Example: "  hangar invite\n  hangar invite --address home.example.org:3901",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.post(cmd, "InviteMachine", nil, adminv2.Invite{Addresses: addrs})
@@ -31,18 +35,75 @@ func inviteCommand(c *client) *cobra.Command {
 	return cmd
 }
 
+// JoinOptions are what hangar join was given.
+type JoinOptions struct {
+	// Line is the invitation. Zone may be empty.
+	Line, Zone string
+	// Services are those that the machine runs; none means all.
+	Services []string
+	Witness  bool
+	// Only returns once the machine is let in, and does not serve.
+	Only bool
+}
+
 func joinCommand(c *client, s Servers) *cobra.Command {
-	var zone string
+	var o JoinOptions
 	cmd := &cobra.Command{
 		Use: "join LINE [--data DIR]", GroupID: "run", Args: cobra.ExactArgs(1),
 		Short: "Join the cluster of another machine, and serve",
-		Long: "Join the cluster of the machine on which hangar invite printed the line, and run\nthe whole store in this process, as hangar server does. Later starts are\nhangar server --data DIR. If nothing is said, DIR is ./data. A join that was cut off\ncan be repeated.\n\n" +
-			"The machine stores nothing until its part of the layout is applied: see\nhangar layout show.",
-		Example: "  hangar join hangar1-AbC... --data /var/lib/hangar",
+		Long: `Join the cluster of the machine on which hangar invite printed the line, and run
+the whole store in this process, as hangar server does. Later starts are
+hangar server --data DIR. If nothing is said, DIR is ./data. A join that was cut off
+can be repeated.
+
+The machine stores nothing until its part of the layout is applied: see
+hangar layout preview.
+
+A witness is a small third machine beside two large ones, so that either of the two
+may be away. It keeps all metadata, and content only while one of the two lacks it.`,
+		Example: "  hangar join hangar1-AbC... --data /var/lib/hangar\n  sudo hangar join hangar1-AbC... --package\n  hangar join hangar1-AbC... --witness\n  hangar join hangar1-AbC... --services gateway",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return s.Join(cmd.Context(), cmp.Or(c.given.Dir, adminclient.DefaultDir), args[0], zone)
+			if o.Line = args[0]; o.Only {
+				return joinAsPackage(cmd, s, c.given.Dir, o)
+			}
+			return s.Join(cmd.Context(), cmp.Or(c.given.Dir, adminclient.DefaultDir), o)
 		},
 	}
-	cmd.Flags().StringVar(&zone, "zone", "", "name of the place where this machine stands (default: the name of the machine)")
+	cmd.Flags().StringVar(&o.Zone, "zone", "", "name of the place where this machine stands (default: the name of the machine)")
+	cmd.Flags().BoolVar(&o.Witness, "witness", false, "be the small third machine beside two that hold everything")
+	cmd.Flags().StringSliceVar(&o.Services, "services", nil, "run only some of meta, blocks and gateway, at all later starts too")
+	cmd.Flags().BoolVar(&o.Only, "package", false, "join with the data directory of the installed package, and have its service serve")
+	complete(cmd, "services", words("meta", "blocks", "gateway"))
 	return cmd
+}
+
+// packageDir is where the service of a package keeps its data.
+const packageDir = "/var/lib/hangar"
+
+// joinAsPackage joins, then starts the service of the package, now and at every boot. The service
+// manager gives the directory to the service's user.
+func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) error {
+	start := [][]string{{"systemctl", "enable", "--now", "hangar"}}
+	installed := exec.CommandContext(cmd.Context(), "systemctl", "cat", "hangar").Run() == nil
+	if _, err := os.Stat("/etc/init.d/hangar"); !installed && err == nil {
+		installed, start = true, [][]string{{"chown", "-R", "hangar:hangar", packageDir}, {"rc-update", "add", "hangar"}, {"rc-service", "hangar", "start"}}
+	}
+	switch {
+	case dir != "" && dir != packageDir:
+		return wrong(fmt.Errorf("the service of the package keeps its data in %s: leave --data out", packageDir))
+	case !installed:
+		return errors.New("no service of Hangar is installed here: install the package first, or join without --package")
+	case os.Geteuid() != 0:
+		return errors.New("only root can start the service: type sudo before the command")
+	}
+	if err := s.Join(cmd.Context(), packageDir, o); err != nil {
+		return err
+	}
+	for _, words := range start {
+		if out, err := exec.CommandContext(cmd.Context(), words[0], words[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("this machine has joined, but %s did not start its service: %w: %s", words[0], err, out)
+		}
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "This machine belongs to the cluster now, and its service is starting. It stores nothing until its part is applied:\n  sudo hangar --data %s layout apply\n", packageDir)
+	return nil
 }

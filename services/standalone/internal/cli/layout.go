@@ -104,11 +104,12 @@ func (c *client) stage(cmd *cobra.Command, in adminv2.LayoutUpdate) error {
 
 func layoutAssign(c *client) *cobra.Command {
 	var zone, capacity string
+	var witness bool
 	tags := []string{}
 	cmd := &cobra.Command{
 		Use: "assign NODE", Short: "Stage a role for a node", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: args(false, c.nodeNames),
-		Example:           "  hangar layout assign 8f3a --capacity 2T\n  hangar layout assign 8f3a --zone cellar --capacity 2T",
+		Example:           "  hangar layout assign 8f3a --capacity 2T\n  hangar layout assign 8f3a --zone cellar --capacity 2T\n  hangar layout assign 8f3a --capacity 10G --witness",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := terminal.ParseBytes(capacity)
 			if err != nil {
@@ -126,11 +127,16 @@ func layoutAssign(c *client) *cobra.Command {
 					return err
 				}
 			}
-			return c.stage(cmd, adminv2.LayoutUpdate{Roles: []adminv2.RoleChange{{ID: id, Zone: &zone, Capacity: &n, Tags: tags}}})
+			role := adminv2.RoleChange{ID: id, Zone: &zone, Capacity: &n, Tags: tags}
+			if cmd.Flags().Changed("witness") {
+				role.Witness = &witness
+			}
+			return c.stage(cmd, adminv2.LayoutUpdate{Roles: []adminv2.RoleChange{role}})
 		},
 	}
 	cmd.Flags().StringVar(&zone, "zone", "", "where the node stands: copies go to different zones (default: the one it has, or names by HANGAR_ZONE)")
 	cmd.Flags().StringVar(&capacity, "capacity", "", "how much it may hold, such as 500GB or 2TiB")
+	cmd.Flags().BoolVar(&witness, "witness", false, "the block node stores blocks only while another node lacks them; --witness=false ends that")
 	cmd.Flags().StringSliceVar(&tags, "tag", tags, "a label for people (repeatable)")
 	_ = cmd.MarkFlagRequired("capacity") // fails only for a flag that does not exist
 	return cmd
@@ -156,7 +162,7 @@ func (c *client) zoneOf(cmd *cobra.Command, id string) (string, error) {
 
 func layoutConfig(c *client) *cobra.Command {
 	var redundancy, consistency string
-	var partitions, copies int
+	var partitions, copies, metadataCopies int
 	cmd := &cobra.Command{
 		Use: "config", Short: "Set copies, zone redundancy, the number of partitions (all staged) or consistency (at once)", Args: cobra.NoArgs,
 		Example: "  hangar layout config --copies 3\n  hangar layout config --redundancy 2\n  hangar layout config --redundancy maximum\n  hangar layout config --partitions 4096\n  hangar layout config --consistency degraded",
@@ -172,6 +178,9 @@ func layoutConfig(c *client) *cobra.Command {
 			if cmd.Flags().Changed("copies") && copies < 1 {
 				return wrong(errors.New("--copies is at least 1"))
 			}
+			if parameters.MetadataCopies = metadataCopies; cmd.Flags().Changed("metadata-copies") && metadataCopies < 1 {
+				return wrong(errors.New("--metadata-copies is at least 1"))
+			}
 			if consistency == "dangerous" {
 				if err := c.confirm(cmd, "Acknowledge writes that one node alone has, and that are lost with it?"); err != nil {
 					return err
@@ -181,10 +190,11 @@ func layoutConfig(c *client) *cobra.Command {
 		},
 	}
 	cmd.Flags().IntVar(&copies, "copies", 0, "copies of everything, 1 to 7")
+	cmd.Flags().IntVar(&metadataCopies, "metadata-copies", 0, "copies of metadata, if more than of content (default: as many, and one more beside a witness)")
 	cmd.Flags().StringVar(&redundancy, "redundancy", "", "zones that each partition spans at least: a number, or maximum")
 	cmd.Flags().IntVar(&partitions, "partitions", 0, "4096 splits the partitions, so that many nodes of different sizes can be filled; there is no way back")
 	cmd.Flags().StringVar(&consistency, "consistency", "", "consistent, degraded (reads may be old) or dangerous (writes may be lost)")
-	cmd.MarkFlagsOneRequired("copies", "redundancy", "partitions", "consistency")
+	cmd.MarkFlagsOneRequired("copies", "metadata-copies", "redundancy", "partitions", "consistency")
 	complete(cmd, "copies", words("1", "2", "3"))
 	complete(cmd, "redundancy", words("maximum", "1", "2", "3"))
 	complete(cmd, "consistency", words("consistent", "degraded", "dangerous"))
@@ -298,7 +308,11 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 		if r.Service != "" && r.Capacity == nil {
 			continue // a gateway or an admin node: hangar status has them
 		}
-		t.Row(full(r.ID), r.Service, r.Zone, size(r.Capacity), terminal.Bytes(r.UsableCapacity), r.StoredPartitions, strings.Join(r.Tags, ","))
+		partitions := strconv.Itoa(r.StoredPartitions)
+		if r.Witness {
+			partitions = "witness"
+		}
+		t.Row(full(r.ID), r.Service, r.Zone, size(r.Capacity), terminal.Bytes(r.UsableCapacity), partitions, strings.Join(r.Tags, ","))
 	}
 	p.Table(t)
 	p.Line()
@@ -306,6 +320,9 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 	if s := l.Parameters; s != nil {
 		if s.Copies > 0 {
 			p.Line("Copies of everything: ", s.Copies)
+		}
+		if s.MetadataCopies > 0 {
+			p.Line("Copies of metadata: ", s.MetadataCopies)
 		}
 		p.Line("Zones of a partition: ", zonesText(s), ". Consistency: ", or(string(s.Consistency)))
 	}
@@ -322,6 +339,9 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 		if r.Capacity != nil {
 			capacity = size(*r.Capacity)
 		}
+		if r.Witness {
+			capacity += ", as the witness"
+		}
 		p.Line(terminal.Warn("Staged: " + full(r.ID) + " in zone " + text(r.Zone) + ", " + capacity))
 	}
 	if s := l.StagedParameters; s != nil && s.Partitions > 0 {
@@ -330,7 +350,10 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 	if s := l.StagedParameters; s != nil && s.Copies > 0 {
 		p.Line(terminal.Warn(fmt.Sprintf("Staged: copies of everything: %d", s.Copies)))
 	}
-	if s := l.StagedParameters; s != nil && (s.Partitions == 0 && s.Copies == 0 || l.Parameters == nil || zonesText(s) != zonesText(l.Parameters)) {
+	if s := l.StagedParameters; s != nil && s.MetadataCopies > 0 {
+		p.Line(terminal.Warn(fmt.Sprintf("Staged: copies of metadata: %d", s.MetadataCopies)))
+	}
+	if s := l.StagedParameters; s != nil && (s.Partitions == 0 && s.Copies == 0 && s.MetadataCopies == 0 || l.Parameters == nil || zonesText(s) != zonesText(l.Parameters)) {
 		p.Line(terminal.Warn("Staged: zones of a partition: " + zonesText(s)))
 	}
 	if hasStaged(l) {

@@ -62,6 +62,8 @@ func neededFor(m adminv2.Machine) string {
 		all = append(all, "data that no other machine has")
 	case m.OnlyCopies > 0:
 		all = append(all, fmt.Sprintf("data, %d %% of it alone", max(100*m.OnlyCopies/m.Partitions, 1)))
+	case m.Witness:
+		all = append(all, "as the witness: metadata, and content that another machine still lacks")
 	case m.Partitions > 0:
 		all = append(all, "data that others have too")
 	case m.Needed:

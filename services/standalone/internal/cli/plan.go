@@ -204,7 +204,9 @@ func (c *client) present(cmd *cobra.Command, to *plan.Cluster) error {
 	}
 	stored := 0
 	for _, r := range l.Roles {
-		if r.Service != "meta" && r.Capacity != nil && *r.Capacity > 0 {
+		if r.Witness {
+			to.Witness = to.Copies%2 == 0
+		} else if r.Service != "meta" && r.Capacity != nil && *r.Capacity > 0 {
 			to.Nodes = append(to.Nodes, plan.Node{Name: short(r.ID), Zone: r.Zone, Disks: []int64{*r.Capacity}})
 			stored += r.StoredPartitions
 		}
@@ -263,6 +265,14 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		lost += " A fire can take everything: all copies may stand in one place."
 	}
 	p.Line("Away:    ", away)
+	if w := f.Witness; w != nil {
+		room := " It needs " + onLabel(w.Bytes) + " of disk, and room for what is written while a node is away."
+		if w.Planned {
+			p.Line("Witness: a small machine in a place of its own.", room)
+		} else {
+			p.Line("Witness: with a small machine in another place (hangar join LINE --witness), ", tolerated(w.Away), " may be away.", room)
+		}
+	}
 	p.Line("Lost:    ", lost)
 	p.Line("Risk:    ", oneIn(f.ObjectLoss), " that a given object is lost within a year, ", oneIn(f.AnyLoss), " that any is.")
 	p.Line("Repair:  ", span(f.Repair), " until a full disk that was replaced has its copies again, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")

@@ -112,7 +112,7 @@ func (n *Network) direct(ctx context.Context, to ID) (*tls.Conn, error) {
 	if m == nil {
 		return nil, errNoMember
 	}
-	addrs := slices.Clone(m.Addrs)
+	addrs := together(m.Addrs, n.o.Peers)
 	if i := slices.Index(addrs, last); i > 0 {
 		addrs[0], addrs[i] = addrs[i], addrs[0]
 	}

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,13 +21,20 @@ func Pending(dir string) bool {
 	return s != nil || err != nil
 }
 
+// Request is what a machine joins with.
+type Request struct {
+	// Line is the invitation. Zone may be empty.
+	Line, Zone string
+	Part       Part
+}
+
 // Join makes a data directory that of a machine of the cluster which a line invites to. It
 // may be repeated, whenever it ended. A machine that cannot be reached yet is tried again,
 // which tell hears of, for as long as an invitation lasts. keep is told what the new machine
 // needs to serve people, before the directory counts as one that has joined.
-func Join(ctx context.Context, o Options, line, zone string, tell func(string), keep func(Access) error) error {
-	l, err := ParseLine(line)
-	if err != nil {
+func Join(ctx context.Context, o Options, r Request, tell func(string), keep func(Access) error) error {
+	l, err := ParseLine(r.Line)
+	if err = cmp.Or(err, r.Part.Validate()); err != nil {
 		return err
 	}
 	s, err := read(o.Dir)
@@ -37,10 +45,7 @@ func Join(ctx context.Context, o Options, line, zone string, tell func(string), 
 		return fmt.Errorf("%s is that of a machine that was removed from its cluster: choose an empty folder", o.Dir)
 	}
 	if s != nil && s.Cluster != "" {
-		if s.find(l.By) == nil {
-			return fmt.Errorf("%s belongs to another cluster than the one that invites: choose another folder", o.Dir)
-		}
-		return nil
+		return s.rejoin(o.Dir, l.By, r.Part)
 	}
 	if s == nil {
 		// Kept before anybody hears of it: should the answer be lost, the same machine asks
@@ -56,7 +61,7 @@ func Join(ctx context.Context, o Options, line, zone string, tell func(string), 
 	if n.self, n.tls, err = certify(s.Key); err != nil {
 		return err
 	}
-	w, err := n.apply(ctx, l, application{Secret: l.Secret, Name: o.Name, Zone: zone}, tell)
+	w, err := n.apply(ctx, l, application{Secret: l.Secret, Name: o.Name, Zone: r.Zone}, tell)
 	if err != nil {
 		return err
 	}
@@ -65,8 +70,24 @@ func Join(ctx context.Context, o Options, line, zone string, tell func(string), 
 	}
 	return n.change(func(s *state) error {
 		s.Cluster, s.Control, s.Machines = w.Cluster, w.Control, w.Machines
+		s.Part, s.Unproposed = r.Part, true
 		return nil
 	})
+}
+
+// rejoin checks a join that is repeated after the machine was let in, as a container does at each
+// start. A join that names no part keeps the part that the machine has.
+func (s *state) rejoin(dir string, by ID, p Part) error {
+	switch {
+	case s.find(by) == nil:
+		return fmt.Errorf("%s belongs to another cluster than the one that invites: choose another folder", dir)
+	case p.same(s.Part) || len(p.Services) == 0 && !p.Witness:
+		return nil
+	case !s.Unproposed:
+		return fmt.Errorf("%s has joined with other --services or --witness already: change its roles with hangar layout assign, or take the machine out and join with an empty folder", dir)
+	}
+	s.Part = p
+	return s.write(dir)
 }
 
 // apply shows the invitation until there is an answer.

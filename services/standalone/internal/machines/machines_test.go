@@ -141,7 +141,7 @@ func (s *site) invite(t *testing.T) string {
 
 func join(t *testing.T, o Options, line string) error {
 	t.Helper()
-	return Join(t.Context(), o, line, "", func(s string) { t.Log(s) }, func(a Access) error {
+	return Join(t.Context(), o, Request{Line: line}, func(s string) { t.Log(s) }, func(a Access) error {
 		if a.AccessKey != "GK1" {
 			t.Errorf("access: %+v", a)
 		}

@@ -35,6 +35,10 @@ type Options struct {
 	Listen string
 	// Announce are where others find it, host:port, if not at this machine's addresses.
 	Announce []string
+	// Peers are further addresses, host:port, at which any other machine is looked for.
+	Peers []string
+	// Now is the clock by which invitations end; nil: time.Now.
+	Now func() time.Time
 	// Name is that of this machine, for people.
 	Name string
 	// Access is for machines that join; nil: nothing.
@@ -98,6 +102,9 @@ func (n *Network) Self() ID { return n.self }
 func newNetwork(o Options, s *state) *Network {
 	if o.Access == nil {
 		o.Access = func() Access { return Access{} }
+	}
+	if o.Now == nil {
+		o.Now = time.Now
 	}
 	n := &Network{
 		o: o, state: s, open: make(chan struct{}), changed: make(chan struct{}), served: map[string]func(context.Context, net.Conn){},
@@ -270,7 +277,21 @@ func (n *Network) listen(ctx context.Context) (err error) {
 }
 
 // addrs are where others may reach this machine.
-func (n *Network) addrs() (all []string) {
+func (n *Network) addrs() []string { return together(n.now().Public, n.ownAddrs()) }
+
+// together lists the addresses of both lists, each once.
+func together(first, more []string) []string {
+	all := slices.Clone(first)
+	for _, addr := range more {
+		if !slices.Contains(all, addr) {
+			all = append(all, addr)
+		}
+	}
+	return all
+}
+
+// ownAddrs are the addresses that the machine knows by itself.
+func (n *Network) ownAddrs() (all []string) {
 	if len(n.o.Announce) > 0 {
 		return n.o.Announce
 	}
@@ -296,19 +317,27 @@ func (n *Network) addrs() (all []string) {
 }
 
 // Invite makes an invitation and returns the line for who is invited. at, if there are any,
-// are further addresses of this machine, host:port, to be tried first.
+// are further addresses of this machine, host:port, to be tried first. All machines learn them.
 func (n *Network) Invite(at []string) (string, error) {
 	select {
 	case <-n.open:
 	default:
 		return "", errors.New("this machine is none of a cluster yet")
 	}
-	l := Line{By: n.self, Addrs: append(slices.Clone(at), n.addrs()...)}
+	if len(at) == 0 {
+		at = n.now().Public
+	}
+	l := Line{By: n.self, Addrs: together(at, n.ownAddrs())}
 	if len(l.Addrs) == 0 {
 		return "", errors.New("this machine has no address at which others could reach it")
 	}
 	err := n.change(func(s *state) error {
-		s.Invitations, l.Secret = invite(s.Invitations, time.Now())
+		s.Invitations, l.Secret = invite(s.Invitations, n.o.Now())
+		s.Public = at
+		if m := s.find(n.self); !slices.Equal(m.Addrs, l.Addrs) { // before the new machine is told of this one
+			m.Addrs = l.Addrs
+			m.Edition++
+		}
 		return nil
 	})
 	return l.String(), err

@@ -152,7 +152,7 @@ func (n *Network) join(ctx context.Context, id ID, a application) reply {
 		return reply{Error: "the name of the machine or its zone is too long"}
 	}
 	err := n.change(func(s *state) (err error) {
-		if s.Invitations, err = admit(s.Invitations, a.Secret, id, time.Now()); err != nil {
+		if s.Invitations, err = admit(s.Invitations, a.Secret, id, n.o.Now()); err != nil {
 			return err
 		}
 		switch m := s.find(id); {

@@ -71,6 +71,11 @@ type state struct {
 	// Machines are those of the cluster, this one included.
 	Machines    []Machine    `json:"machines,omitempty"`
 	Invitations []invitation `json:"invitations,omitempty"`
+	// Public are the addresses that an invitation last named besides the machine's own.
+	Public []string `json:"public,omitempty"`
+	// Part is what the machine joined for. Unproposed says that its roles are not staged yet.
+	Part       Part `json:"part,omitzero"`
+	Unproposed bool `json:"unproposed,omitempty"`
 }
 
 const stateVersion = 1

@@ -139,6 +139,7 @@ type place struct {
 	epoch     uint64
 	partition layout.Partition // its name
 	sets      []layout.ReplicaSet
+	standby   []object.NodeID // witnesses among the members
 }
 
 // current is the ring in force, or the error that there is none.
@@ -167,7 +168,7 @@ func placeIn(ring *layout.Ring, h object.Hash) (place, error) {
 			return place{}, fault.New(fault.Unavailable, "partition %d of blocks has no nodes", p)
 		}
 	}
-	return place{ring.Epoch, ring.Name(p), sets}, nil
+	return place{ring.Epoch, ring.Name(p), sets, ring.Standby(p)}, nil
 }
 
 // moved reports whether a newer ring than that of epoch is in force.

@@ -67,7 +67,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var nodes, absent, full []object.NodeID
-	for _, node := range q.open() {
+	for _, node := range h.candidates(q) {
 		r := h.record(node)
 		room := r.flying == 0 || r.flying+n <= min(r.window, c.opts.StragglerBytes)
 		switch {

@@ -138,7 +138,7 @@ func (c *Client) present(nodes []object.NodeID) (there []object.NodeID, away err
 
 // ask asks nodes that are there.
 func (c *Client) ask(ctx context.Context, epoch uint64, nodes []object.NodeID, h object.Hash) (fetched, []error) {
-	hedge := c.health.order(nodes)
+	hedge := c.health.order(nodes, c.standby(h)...)
 	m, err := getToWire(epoch, h)
 	if err != nil {
 		return fetched{}, []error{err}

@@ -174,14 +174,17 @@ func (h *health) absent(nodes []object.NodeID) bool {
 }
 
 // order sorts nodes, best first, and returns how long to wait for the first
-// before asking the second as well. Nodes about equally fast share the load.
-func (h *health) order(nodes []object.NodeID) (hedge time.Duration) {
+// before asking the second as well. Nodes about equally fast share the load. Witnesses
+// rarely have a block: they come after the nodes that answer, and before the other nodes.
+func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.hedges = min(h.hedges+hedgeShare, hedgeBurst)
 	scores := make(map[object.NodeID]float64, len(nodes))
 	for _, n := range nodes {
-		scores[n] = h.score(n)
+		if scores[n] = h.score(n); slices.Contains(witnesses, n) {
+			scores[n] += (penalty / 2).Seconds()
+		}
 	}
 	slices.SortFunc(nodes, func(a, b object.NodeID) int {
 		switch {

@@ -125,6 +125,7 @@ func (w *write) address() error {
 		return err
 	}
 	w.place, w.message, w.quorum = at, m, newQuorum(at.sets, w.client.opts.WriteOne())
+	w.quorum.standby = at.standby
 	w.lacks.Store(w.quorum.copied())
 	return nil
 }

@@ -20,6 +20,8 @@ type quorum struct {
 	// left are the nodes that the writer need not care for any more: they fetch the block
 	// by themselves, or are told later that they missed it.
 	left []object.NodeID
+	// standby are witnesses, which are not open any more once the quorum is reached.
+	standby []object.NodeID
 }
 
 func newQuorum(sets []layout.ReplicaSet, one bool) *quorum {
@@ -28,7 +30,7 @@ func newQuorum(sets []layout.ReplicaSet, one bool) *quorum {
 
 // copied is what others may read while q changes. Refusals are not in it.
 func (q *quorum) copied() *quorum {
-	return &quorum{sets: q.sets, nodes: q.nodes, one: q.one, acked: slices.Clone(q.acked)}
+	return &quorum{sets: q.sets, nodes: q.nodes, one: q.one, standby: q.standby, acked: slices.Clone(q.acked)}
 }
 
 // need is how many members of a set have to acknowledge.
@@ -105,6 +107,9 @@ func (q *quorum) open() []object.NodeID {
 		if !slices.Contains(q.acked, n) && !final(q.failed[n]) && !slices.Contains(q.left, n) {
 			open = append(open, n)
 		}
+	}
+	if len(q.standby) > 0 && q.reached() {
+		return q.keepers(open)
 	}
 	return open
 }

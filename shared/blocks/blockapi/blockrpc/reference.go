@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -24,16 +25,18 @@ var errMoved = errors.New("the layout changed meanwhile")
 // Reference implements blockapi.Store. Blocks that live on the same nodes
 // share requests. When the ring changes under way it begins again.
 func (c *Client) Reference(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.WriteTimeout)
+	bounded, cancel := context.WithTimeout(ctx, c.opts.WriteTimeout)
 	defer cancel()
 	for {
-		if err := c.referenceOnce(ctx, owner, hashes); !errors.Is(err, errMoved) {
+		if err := c.referenceOnce(bounded, ctx, owner, hashes); !errors.Is(err, errMoved) {
 			return err
 		}
 	}
 }
 
-func (c *Client) referenceOnce(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) error {
+// referenceOnce asks within ctx. Blocks that a witness has to be sent take their time, as
+// all writes do, within caller.
+func (c *Client) referenceOnce(ctx, caller context.Context, owner blockapi.Owner, hashes []object.Hash) error {
 	groups, err := c.group(hashes)
 	if err != nil {
 		return err
@@ -42,7 +45,13 @@ func (c *Client) referenceOnce(ctx context.Context, owner blockapi.Owner, hashes
 	g.SetLimit(maxReferenceCalls)
 	for _, group := range groups {
 		for chunk := range slices.Chunk(group.hashes, MaxReferences) {
-			g.Go(func() error { return c.referenceGroup(ctx, owner, group, chunk) })
+			g.Go(func() error {
+				err := c.referenceGroup(ctx, owner, group, chunk)
+				if s := (*scarce)(nil); errors.As(err, &s) {
+					return c.rewrite(caller, owner, s.hashes)
+				}
+				return err
+			})
 		}
 	}
 	return g.Wait()
@@ -97,15 +106,17 @@ func (c *Client) referenceGroup(ctx context.Context, owner blockapi.Owner, g *pl
 		nodes := r.all.open()
 		err := c.caller.Gather(attempt, target(opReference, g.partition, nodes), rpc.Message{Head: head}, func(a rpc.Answer) bool {
 			r.take(a)
-			return r.reached()
+			return r.reached() || r.needsWitness(g.standby, c.health)
 		})
 		cancel()
 		switch {
 		case r.reached():
-			c.missed(r.without(c.health))
+			c.missed(slices.DeleteFunc(r.without(c.health), func(n object.NodeID) bool { return slices.Contains(g.standby, n) }))
 			return nil
 		case c.moved(g.epoch):
 			return errMoved
+		case len(g.standby) > 0 && r.all.reached():
+			return &scarce{r.scarce()}
 		case len(r.all.open()) == 0 || r.all.hopeless():
 			return r.err()
 		case patience.SleepAbout(ctx, retry) != nil:
@@ -151,13 +162,18 @@ func (r *references) reached() bool {
 		return false
 	}
 	for _, lackers := range r.lacking {
-		for _, s := range r.all.sets {
-			if count(s, r.all.acked)-count(s, lackers) < r.all.need(s) {
-				return false
-			}
+		if r.tooFew(lackers) {
+			return false
 		}
 	}
 	return true
+}
+
+// tooFew reports whether the nodes that answered are no quorum without lackers.
+func (r *references) tooFew(lackers []object.NodeID) bool {
+	return slices.ContainsFunc(r.all.sets, func(s layout.ReplicaSet) bool {
+		return count(s, r.all.acked)-count(s, lackers) < r.all.need(s)
+	})
 }
 
 // without lists nodes that do not refer to all blocks: they lack some, or were absent.

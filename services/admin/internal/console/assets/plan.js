@@ -50,7 +50,7 @@ function answer(f) {
       f.nodes.slice(0, 60).map((n, i) => el('div', { class: 'machine' }, el('div', { class: 'row' }, el('strong', {}, n.zone || `Machine ${i + 1}`), el('span', { class: 'dim' }, bytes(n.capacityBytes)), el('span', { class: 'end small ' + (n.limits && uneven ? 'warn' : 'dim') }, n.limits ? uneven ? 'Sets the limit: a larger one here would hold more' : 'All used' : `${bytes(n.capacityBytes - n.usedBytes)} stay empty`)),
         bar('', n.usedBytes / most, (n.capacityBytes - n.usedBytes) / most))), f.nodes.length > 60 && el('p', { class: 'dim' }, `and ${count(f.nodes.length - 60)} more`)),
     el('div', { class: 'grid wide3' },
-      tile('May be away, and all goes on', missing(f.mayBeAway)), tile('May be lost for good, and no file with it', missing(f.mayBeLost), f.mayBeLost.zones === 0 && (places ? 'A fire can take everything.' : 'A fire can take everything, unless they stand in different places.')),
+      tile('May be away, and all goes on', missing(f.mayBeAway), f.witness && `${f.witness.planned ? 'The witness' : `With a witness, a small machine in another place: ${missing(f.witness.mayBeAway)}. It`} needs ${bytes(f.witness.bytes)} of disk, and room for what is written while a machine is away.`), tile('May be lost for good, and no file with it', missing(f.mayBeLost), f.mayBeLost.zones === 0 && (places ? 'A fire can take everything.' : 'A fire can take everything, unless they stand in different places.')),
       tile('Chance to lose a given file within a year', chance(f.objectLossPerYear), `any at all: ${chance(f.anyObjectLossPerYear)}`),
       tile('To fill a replaced disk again', span(f.repairSeconds), `at ${count(a.mbit)} Mbit/s`),
       tile('Each machine needs', `${bytes(f.needs.memoryBytes)} of memory`, `and ${f.needs.cores <= 1 ? 'one processor core' : Math.ceil(f.needs.cores) + ' processor cores'} for ${about(f.needs.objects)} objects; finding them takes ${bytes(f.needs.metadataBytes)} of its disks`),
@@ -70,12 +70,13 @@ export default async function plan(place) {
   const out = el('div', {});
   const heard = el('p', { class: 'hide', 'aria-live': 'polite' });
   let partitions;
+  let witness = false; // of this cluster
   let turn = 0;
   let timer;
   const draw = async () => {
     const mine = ++turn;
     try {
-      const f = await post('PlanCluster', { nodes: parse(nodes.value), copies: Number(copies.value), mbit: Number(line.value), objectBytes: Number(size.value), objects: Number(objects.value), partitions });
+      const f = await post('PlanCluster', { nodes: parse(nodes.value), copies: Number(copies.value), mbit: Number(line.value), objectBytes: Number(size.value), objects: Number(objects.value), partitions, witness: witness && Number(copies.value) % 2 === 0 });
       if (mine !== turn) return;
       fill(out, answer(f));
       heard.textContent = `${bytes(f.usableBytes)} fit in, each in ${inCopies(f.copies)}.`;
@@ -86,11 +87,12 @@ export default async function plan(place) {
   const soon = () => { clearTimeout(timer); timer = setTimeout(draw, 200); };
   const present = async () => {
     const l = await get('GetClusterLayout');
-    nodes.value = l.roles.filter((r) => r.service !== 'meta' && r.capacity > 0).map((r) => `${r.zone.replace(/[\s,;]+/g, '-')}:${Math.round(r.capacity / 1e9)}GB`).join(', ');
+    nodes.value = l.roles.filter((r) => r.service !== 'meta' && !r.witness && r.capacity > 0).map((r) => `${r.zone.replace(/[\s,;]+/g, '-')}:${Math.round(r.capacity / 1e9)}GB`).join(', ');
     partitions = l.parameters?.partitions;
+    witness = l.roles.some((r) => r.witness);
     draw();
   };
-  nodes.addEventListener('input', () => { partitions = undefined; });
+  nodes.addEventListener('input', () => { partitions = undefined; witness = false; });
   for (const i of [nodes, copies, line, size, objects]) i.addEventListener('input', soon);
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Planner'), may('GetClusterLayout') && el('button', { class: 'end', onclick: present }, 'Start from this cluster')),
     el('div', { class: 'card' }, el('label', {}, 'Which disks do you have? In TB, a comma between machines', nodes, el('span', { class: 'hint', id: 'how' }, 'Say where they stand, too: home:4, office:4, parents:8. Several disks in a machine: 4+8, or 12x16.')),

@@ -1,0 +1,62 @@
+package machines
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// The services that a machine may do without. Every machine runs the admin service.
+const (
+	Meta    = "meta"
+	Blocks  = "blocks"
+	Gateway = "gateway"
+)
+
+// Part is the share of the cluster's work that a machine joined for. The zero value is all of it.
+type Part struct {
+	// Services are those that the machine runs; none means all.
+	Services []string `json:"services,omitempty"`
+	// Witness says that the machine's block node is to be the witness of the layout.
+	Witness bool `json:"witness,omitempty"`
+}
+
+// Runs reports whether the machine runs a service.
+func (p Part) Runs(service string) bool {
+	return len(p.Services) == 0 || slices.Contains(p.Services, service)
+}
+
+// Validate refuses a part that no machine can have.
+func (p Part) Validate() error {
+	all := []string{Meta, Blocks, Gateway}
+	for _, s := range p.Services {
+		if !slices.Contains(all, s) {
+			return fmt.Errorf("there is no service %q: choose among %s", s, strings.Join(all, ", "))
+		}
+	}
+	if p.Witness && !(p.Runs(Meta) && p.Runs(Blocks)) {
+		return errors.New("a witness needs the services meta and blocks")
+	}
+	return nil
+}
+
+func (p Part) same(o Part) bool {
+	return p.Witness == o.Witness && p.Runs(Meta) == o.Runs(Meta) && p.Runs(Blocks) == o.Runs(Blocks) && p.Runs(Gateway) == o.Runs(Gateway)
+}
+
+// Part returns the machine's part, and whether its roles are still to be proposed.
+func (n *Network) Part() (p Part, unproposed bool) {
+	if s := n.now(); s != nil {
+		return s.Part, s.Unproposed
+	}
+	return p, false
+}
+
+// Proposed notes that the machine's roles were staged: later starts leave the layout alone.
+func (n *Network) Proposed() error {
+	return n.change(func(s *state) error {
+		s.Unproposed = false
+		return nil
+	})
+}
