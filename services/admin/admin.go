@@ -184,12 +184,7 @@ func (s *Service) Bootstrap(ctx context.Context, in BootstrapInput) (Bootstrappe
 
 // Propose stages roles of nodes that have none, for the operator to apply.
 func (s *Service) Propose(ctx context.Context, roles []control.Role) error {
-	var all []ops.StagedRole
-	for _, r := range roles {
-		all = append(all, ops.StagedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, CapacityBytes: &r.CapacityBytes})
-	}
-	_, err := s.ops.Stage(ctx, all, ops.Parameters{})
-	return err
+	return s.ops.Propose(ctx, roles)
 }
 
 // Buckets is what gateways of the same process may use without rpc.

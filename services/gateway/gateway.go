@@ -61,7 +61,7 @@ type Config struct {
 	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stand still, neither sending nor reading a byte, before its request is ended"`
 	Grace          time.Duration   `env:"HANGAR_S3_GRACE" envDefault:"20s" desc:"How long a gateway that stops waits for its running requests"`
 	Drain          time.Duration   `env:"HANGAR_S3_DRAIN" envDefault:"0s" desc:"How long a gateway that is told to stop continues to serve while /health already fails, so that load balancers send new requests elsewhere"`
-	InlineBytes    config.Bytes    `env:"HANGAR_INLINE_BYTES" envDefault:"32768" desc:"Largest object in bytes that is stored with its metadata instead of in blocks"`
+	InlineBytes    config.Bytes    `env:"HANGAR_INLINE_BYTES" envDefault:"32768" desc:"Largest object in bytes that is stored with its metadata instead of in blocks; 1024 at most while the layout has a witness"`
 	BlockBytes     config.Bytes    `env:"HANGAR_BLOCK_BYTES" envDefault:"1048576" desc:"Size in bytes of the blocks that larger objects are cut into"`
 	WriteMemory    config.Bytes    `env:"HANGAR_WRITE_MEMORY" envDefault:"100663296" desc:"Memory for data that is being written to block nodes, in bytes or as 96MiB"`
 	TraceNames     bool            `env:"HANGAR_TRACE_NAMES" envDefault:"false" desc:"Include the names of buckets and keys in traces. Everybody who can read the traces then sees them"`
@@ -192,7 +192,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	}
 	log := g.deps.Telemetry.Logger
 	store := objects.New(g.deps.Rows, g.deps.Blocks, log, objects.Config{
-		InlineBytes: int64(g.cfg.InlineBytes), BlockBytes: int64(g.cfg.BlockBytes),
+		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
 		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, While: g.deps.While,

@@ -1,7 +1,6 @@
 package standalone
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -58,9 +58,6 @@ func (s *server) services(ctx context.Context, before datadir.Access) (admin.Boo
 		return made, err
 	}
 	s.metrics.Follow(s.mirror)
-	if s.now, err = process.Clock(s.t.Logger); err != nil {
-		return made, err
-	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
 	clock := register.NewClock(register.NewNode(), s.now)
 	rings := process.Rings{Mirror: s.mirror}
@@ -84,7 +81,10 @@ func (s *server) services(ctx context.Context, before datadir.Access) (admin.Boo
 		return made, err
 	}
 	s.consolePath = adm.ConsolePath
-	if err := s.storage(n, rows); err != nil {
+	if err := s.meta(n); err != nil {
+		return made, err
+	}
+	if err := s.blocks(n, rows); err != nil {
 		return made, err
 	}
 	// Only the gateway trades consistency: what decides over bodies and buckets
@@ -118,9 +118,13 @@ func bound(configured string, chosen net.Addr) string {
 func (s *server) admin(ctx context.Context, n conns, rows metaapi.Rows, content blockapi.Store, before datadir.Access) (*admin.Service, admin.Bootstrapped, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	adm, err := admin.New(ctx, s.c.Admin, admin.Deps{
-		Conn: n.admin, Mirror: s.mirror, Rows: rows, Blocks: content, Dir: s.c.Dir, Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now,
-		Machines: fellows{s},
+	var adm *admin.Service
+	err := s.persist(ctx, func() (err error) {
+		adm, err = admin.New(ctx, s.c.Admin, admin.Deps{
+			Conn: n.admin, Mirror: s.mirror, Rows: rows, Blocks: content, Dir: s.c.Dir, Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now,
+			Machines: fellows{s},
+		})
+		return err
 	})
 	if err != nil {
 		return nil, admin.Bootstrapped{}, err
@@ -132,26 +136,45 @@ func (s *server) admin(ctx context.Context, n conns, rows metaapi.Rows, content 
 	role := func(node object.NodeID, service string) control.Role {
 		return control.Role{Node: node, Service: service, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes}
 	}
-	made, err := s.bootstrap(ctx, adm, before, admin.BootstrapInput{
+	in := admin.BootstrapInput{
 		Region: s.c.Region, ReplicationFactor: 1, Consistency: s.c.Consistency,
 		Roles:     []control.Role{role(n.meta.Node(), "meta"), role(n.blocks.Node(), "blocks")},
 		AccessKey: s.c.AccessKey, SecretKey: s.c.SecretKey, Bucket: s.c.Bucket,
 		Keep: s.keep(before), Kept: before.AccessKey,
-	})
-	if err != nil || s.c.Invited == nil {
-		return adm, made, err
 	}
-	return adm, made, adm.Propose(ctx, []control.Role{role(n.meta.Node(), "meta"), role(n.blocks.Node(), "blocks")})
+	var made admin.Bootstrapped
+	err = s.persist(ctx, func() (err error) {
+		if made, err = s.bootstrap(ctx, adm, before, in); err != nil {
+			return err
+		}
+		return s.propose(ctx, adm, in.Roles)
+	})
+	return adm, made, err
 }
 
-// storage starts the nodes that keep data.
-func (s *server) storage(n conns, rows metaapi.Rows) error {
+// meta starts the node that keeps rows, if this machine runs one.
+func (s *server) meta(n conns) error {
+	if !s.runs(machines.Meta) {
+		return nil
+	}
 	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Others: true})
 	if err != nil {
 		return err
 	}
 	if err := process.Serve(s.g, "metadata", m.Run, m.Ready()); err != nil {
 		return err
+	}
+	id := identity("meta", s.c, n.meta, s.c.Meta.Dir)
+	id.Failing, id.Age, id.Log = m.Failing, m.Age, s.t.Logger
+	id.Await = func(ctx context.Context, rev control.Revision) error { return m.Await(ctx, s.mirror, rev) }
+	s.failing = append(s.failing, m.Failing)
+	return s.register(n.meta, id)
+}
+
+// blocks starts the node that keeps blocks, if this machine runs one.
+func (s *server) blocks(n conns, rows metaapi.Rows) error {
+	if !s.runs(machines.Blocks) {
+		return nil
 	}
 	b, err := blocks.New(s.c.Blocks, blocks.Deps{
 		Server: n.blocks, Caller: n.blocks, Control: s.mirror, Verifier: versions.NewVerifier(rows, s.now), Purger: versions.NewPurger(rows, s.now),
@@ -163,19 +186,16 @@ func (s *server) storage(n conns, rows metaapi.Rows) error {
 	if err := process.Serve(s.g, "blocks", b.Run, b.Ready()); err != nil {
 		return err
 	}
-	id := identity("meta", s.c, n.meta, s.c.Meta.Dir)
-	id.Failing, id.Age, id.Log = m.Failing, m.Age, s.t.Logger
-	id.Await = func(ctx context.Context, rev control.Revision) error { return m.Await(ctx, s.mirror, rev) }
-	if err := s.register(n.meta, id); err != nil {
-		return err
-	}
-	id = identity("blocks", s.c, n.blocks, s.c.Blocks.Dir)
+	id := identity("blocks", s.c, n.blocks, s.c.Blocks.Dir)
 	id.Failing, id.Disks, id.Log = b.Failing, b.Disks, s.t.Logger
-	s.failing = func() error { return cmp.Or(m.Failing(), b.Failing()) }
+	s.failing = append(s.failing, b.Failing)
 	return s.register(n.blocks, id)
 }
 
 func (s *server) gateway(n conns, rows metaapi.ItemRows, content blockapi.Store, adm *admin.Service) error {
+	if !s.runs(machines.Gateway) {
+		return nil
+	}
 	gw, err := gateway.New(s.c.Gateway, gateway.Deps{
 		Rows: rows, Blocks: content, Buckets: adm.Buckets(), Management: adm.Management(), View: s.mirror.View, Await: s.mirror.WaitRevision, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now,
 		Bus: n.gateway, Told: adm.SendEvents,

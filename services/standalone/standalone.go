@@ -58,6 +58,7 @@ type Config struct {
 
 	ClusterAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Address at which the other machines of a cluster connect; empty: port 3901, or another one if that is taken. Nothing listens there before the first hangar invite"`
 	ClusterAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Where the other machines find that address if a router translates it or it has a name: host:port, comma separated"`
+	ClusterPeers    []string `env:"HANGAR_CLUSTER_PEERS" desc:"Further addresses at which to look for the other machines, for a machine that was moved and finds none of them: host:port, comma separated"`
 
 	LogLevel  string `env:"HANGAR_LOG_LEVEL" envDefault:"WARN" desc:"Least level that is logged: DEBUG, INFO, WARN or ERROR"`
 	LogFormat string `env:"HANGAR_LOG_FORMAT" envDefault:"text" desc:"Format of the log: text or json"`
@@ -98,7 +99,7 @@ func Run(ctx context.Context, c Config) (ended error) {
 	}
 	defer lock.Close()
 	if c.Invited != nil {
-		if err := c.join(ctx); err != nil {
+		if err := c.join(ctx); err != nil || c.Invited.Only {
 			return err
 		}
 	}
@@ -219,8 +220,9 @@ type server struct {
 	known   *control.Copy // of the control state, as it was at the start; may be nil
 	mirror  *control.Mirror
 	now     func() time.Time // the wall clock
-	// failing is that of the storage nodes, nil before there are any.
-	failing func() error
+	// failing are those of the storage nodes that run.
+	failing []func() error
+	joined  bool // this is the first start since the machine joined
 	lacking bool // folders here hold nothing of what is stored
 	// consolePath makes a link that signs in at the console; nil before there is one.
 	consolePath func() string
@@ -239,6 +241,9 @@ func (c *Config) start(g *lifecycle.Group, before datadir.Access, notice string)
 		return err
 	}
 	s := &server{c: *c, g: g, t: t, metrics: process.NewMetrics(t.Registry), lane: rpc.NewLane(), buffers: new(blockcodec.Buffers)}
+	if s.now, err = process.Clock(t.Logger); err != nil {
+		return err
+	}
 	if err := s.meetOthers(ctx); err != nil {
 		return err
 	}
@@ -258,10 +263,10 @@ func (c *Config) start(g *lifecycle.Group, before datadir.Access, notice string)
 	if err != nil {
 		return err
 	}
-	if s.c.Invited != nil && len(away) > 0 {
+	if s.joined {
 		away = []string{s.welcome()}
 	}
-	s.lacking = len(away) > 0 && s.c.Invited == nil
+	s.lacking = len(away) > 0 && !s.joined
 	if isTerminal(c.Out) { // a service has no terminal, nor has a container
 		away = append(away, shared.Lends(c.Dir))
 	}
@@ -335,6 +340,9 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 	if addr := s.c.Gateway.K2VAddr; addr != "" {
 		a.K2VEndpoint = endpoint(s.c.Gateway.TLSCert != "", addr)
 	}
+	if !s.runs(machines.Gateway) {
+		a.S3Endpoint, a.K2VEndpoint = "", ""
+	}
 	if made.BucketDeleted {
 		a.Bucket = ""
 	}
@@ -361,20 +369,24 @@ func (s *server) deleted(made admin.Bootstrapped) (notices []string) {
 // away says which folders of this server hold nothing of what the cluster stored. That
 // is as it should be if other machines hold all of it.
 func (s *server) away() (notices []string, err error) {
-	l := s.mirror.View().Layout
+	l, staged := s.mirror.View().Layout, s.mirror.View().Staged
 	if l == nil {
 		return nil, nil
 	}
 	for _, x := range []struct {
-		dir      string
-		identify func(string) (object.NodeID, error)
-		ring     *layout.Ring
-	}{{s.c.Meta.Dir, meta.Identify, &l.Meta}, {s.c.Blocks.Dir, blocks.Identify, &l.Blocks}} {
+		service, dir string
+		identify     func(string) (object.NodeID, error)
+		ring         *layout.Ring
+	}{{machines.Meta, s.c.Meta.Dir, meta.Identify, &l.Meta}, {machines.Blocks, s.c.Blocks.Dir, blocks.Identify, &l.Blocks}} {
 		node, err := x.identify(x.dir)
 		if err != nil {
 			return nil, err
 		}
-		if len(x.ring.Nodes) > 0 && !slices.Contains(x.ring.Nodes, node) {
+		switch {
+		case !s.runs(x.service) || len(x.ring.Nodes) == 0 || slices.Contains(x.ring.Nodes, node):
+		case staged != nil && slices.ContainsFunc(staged.Changes, func(c control.RoleChange) bool { return c.Node == node && c.Role != nil }):
+			notices = append(notices, fmt.Sprintf("%s stores nothing until its role is applied: see hangar layout preview", x.dir))
+		default:
 			notices = append(notices, fmt.Sprintf("%s holds nothing that is stored: if you lost its disk or it is not mounted, most requests fail. See hangar status", x.dir))
 		}
 	}
@@ -383,10 +395,12 @@ func (s *server) away() (notices []string, err error) {
 
 // refusal says why writes are refused, nil while they are taken.
 func (s *server) refusal() error {
-	if s.failing == nil {
-		return nil // nothing stores anything yet
+	for _, failing := range s.failing {
+		if err := failing(); err != nil {
+			return err
+		}
 	}
-	return s.failing()
+	return nil
 }
 
 // announce says that the server is ready and how to use it, with notices of a line
@@ -411,11 +425,15 @@ func (s *server) announce(a datadir.Access, first bool, notices ...string) {
 		ready = fmt.Sprintf("Hangar is ready to be read, but refuses writes: %s.", err)
 	}
 	fmt.Fprintf(w, "\n%s\n\n  S3 endpoint   %s\n  K2V endpoint  %s\n  Region        %s\n  Access key    %s\n  Secret key    %s\n  Admin API     %s (token in %s)\n  Console       %s\n\n",
-		ready, a.S3Endpoint, cmp.Or(a.K2VEndpoint, "none"), a.Region, key, secret, a.AdminEndpoint, filepath.Join(s.c.Dir, datadir.AccessFile), s.consoleLink(a.AdminEndpoint, w))
+		ready, cmp.Or(a.S3Endpoint, "none"), cmp.Or(a.K2VEndpoint, "none"), a.Region, key, secret, a.AdminEndpoint, filepath.Join(s.c.Dir, datadir.AccessFile), s.consoleLink(a.AdminEndpoint, w))
 	for _, notice := range notices {
 		if notice != "" {
 			fmt.Fprintf(w, "%s\n\n", notice)
 		}
+	}
+	if a.S3Endpoint == "" {
+		fmt.Fprint(w, "Ctrl-C stops it.\n")
+		return
 	}
 	fmt.Fprint(w, "Try:\n\n")
 	if secret == a.SecretKey {

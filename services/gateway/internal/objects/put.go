@@ -34,7 +34,7 @@ func (s *Service) put(ctx context.Context, in PutInput) (Info, error) {
 	}
 	in.Metadata.Lock = as.metadata.Lock
 	in.Body = foretell(withChecksum(in.Body), as.cipher)
-	if size := in.Body.Size(); size >= 0 && size <= s.cfg.InlineBytes {
+	if size := in.Body.Size(); size >= 0 && size <= s.inlineBytes() {
 		return s.putSized(ctx, in, as, version, int(size))
 	}
 	if err := s.foresee(ctx, record.ObjectKey(in.Bucket, in.Key), in.Body.Size()); err != nil {
@@ -49,7 +49,7 @@ func (s *Service) put(ctx context.Context, in PutInput) (Info, error) {
 		s.buffers.put(first)
 		return Info{}, err
 	}
-	if ended && int64(n) <= s.cfg.InlineBytes {
+	if ended && int64(n) <= s.inlineBytes() {
 		defer s.buffers.put(first)
 		row, room := record.NewInline(as.metadata, as.Sealed(n))
 		copy(room, first[:n])

@@ -37,6 +37,8 @@ const (
 type Config struct {
 	// InlineBytes is the largest object kept in its row; 32 KiB.
 	InlineBytes int64
+	// Witnessed says whether the layout has a witness, which lowers InlineBytes; nil means never.
+	Witnessed func() bool
 	// BlockBytes is the size of the blocks larger objects are cut into; 1 MiB.
 	BlockBytes int64
 	// PageBlocks is how many blocks are listed in one row; 1,024.

@@ -242,7 +242,7 @@ func (s *Service) writePart(ctx context.Context, w *stream, body Body) (record.P
 		return record.PartHead{}, err
 	}
 	var part record.PartHead
-	if ended && int64(n) <= s.cfg.InlineBytes {
+	if ended && int64(n) <= s.inlineBytes() {
 		var data []byte
 		if data, err = w.Seal(first, n, w.place(w.owner.Manifest, 0, true)); err == nil {
 			err = s.putPage(ctx, w.owner, 0, record.Page{Data: data})

@@ -20,8 +20,7 @@ type Servers interface {
 	// Server runs everything in one process on dir.
 	Server(ctx context.Context, dir string) error
 	// Join makes dir that of a machine in the cluster that a line invites to, then is Server.
-	// The zone may be empty.
-	Join(ctx context.Context, dir, line, zone string) error
+	Join(ctx context.Context, dir string, o JoinOptions) error
 	// MinIO runs everything in one process, started by MinIO's arguments and variables.
 	MinIO(ctx context.Context, args []string) error
 	// Dev runs a cluster of real processes on loopback.
