@@ -35,9 +35,7 @@ func newHome(t *testing.T, net *netns.Network, name string) *home {
 // start types a hangar command that serves, and waits until it does.
 func (h *home) start(env []string, args ...string) {
 	h.t.Helper()
-	cmd := exec.Command(harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
-	cmd.Env = env
-	h.launch(cmd)
+	h.begin(env, args...)
 	h.await("Ctrl-C stops it.")
 }
 

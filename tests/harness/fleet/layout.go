@@ -37,6 +37,8 @@ type Role struct {
 	Capacity int64    `json:"capacity,omitempty"`
 	Tags     []string `json:"tags"`
 	Remove   bool     `json:"remove,omitempty"`
+	// Witness, unless nil, makes a block node the witness or a keeper.
+	Witness *bool `json:"witness,omitempty"`
 }
 
 // Layout is the layout in force.

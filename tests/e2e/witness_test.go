@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/netns"
+)
+
+// found starts the first machine of a cluster, in a zone of its name.
+func (h *home) found(env ...string) {
+	h.t.Helper()
+	h.start(append(env, "HANGAR_DEFAULT_ACCESS_KEY="+harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY="+harness.SecretKey,
+		"HANGAR_DEFAULT_BUCKET="+harness.Bucket, "HANGAR_ZONE="+h.Name()), "server")
+}
+
+// says waits until a command prints a text so many times.
+func (h *home) says(ctx context.Context, text string, times int, args ...string) {
+	h.t.Helper()
+	eventually(ctx, h.t, fmt.Sprintf("hangar %s says %q %d times", strings.Join(args, " "), text, times), func() error {
+		if out, _ := h.command(args...); strings.Count(out, text) != times {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
+// stored are the objects that were acknowledged.
+type stored map[string][]byte
+
+// add writes an object. A machine needs a moment to notice that another machine is gone.
+func (s stored) add(ctx context.Context, at *home, key string, size int) {
+	at.t.Helper()
+	s[key] = content(uint64(len(s)), size)
+	eventually(ctx, at.t, key+" is written at "+at.Name(), func() error { return put(ctx, at.s3(), key, s[key]) })
+}
+
+// check reads all objects.
+func (s stored) check(ctx context.Context, at *home) {
+	at.t.Helper()
+	for key, want := range s {
+		var got []byte
+		eventually(ctx, at.t, key+" is read at "+at.Name(), func() (err error) {
+			got, err = get(ctx, at.s3(), key)
+			return err
+		})
+		if !bytes.Equal(got, want) {
+			at.t.Fatalf("%s at %s: %d bytes are not as they were stored", key, at.Name(), len(got))
+		}
+	}
+}
+
+// blockBytes is how much the block node of a machine holds.
+func (h *home) blockBytes() (int64, error) {
+	out, err := h.command("node", "statistics", "--node", h.nodes()[1], "--json")
+	live := regexp.MustCompile(`"liveBytes": *(\d+)`).FindStringSubmatch(out)
+	if err != nil || live == nil {
+		return 0, errors.Join(err, errors.New(out))
+	}
+	return strconv.ParseInt(live[1], 10, 64)
+}
+
+// holds waits until the block node of a machine holds between least and most bytes.
+func (h *home) holds(ctx context.Context, least, most int64) {
+	h.t.Helper()
+	eventually(ctx, h.t, "the blocks on "+h.Name(), func() error {
+		n, err := h.blockBytes()
+		if err == nil && (n < least || n > most) {
+			err = fmt.Errorf("%d bytes, want %d to %d", n, least, most)
+		}
+		return err
+	})
+}
+
+// twoHomes starts two machines and their witness, with two objects from before the witness came.
+func twoHomes(ctx context.Context, t *testing.T, net *netns.Network) (a, b, w *home, all stored) {
+	a, b, w, all = newHome(t, net, "a"), newHome(t, net, "b"), newHome(t, net, "w"), stored{}
+	a.found()
+	all.add(ctx, a, "old photo", 3<<20)
+	all.add(ctx, a, "old note", 10_000)
+	b.start(nil, b.join(a)...)
+	w.start(eager, append(w.join(a), "--witness")...)
+	a.says(ctx, "buckets, keys and layout", 3, "machine", "list")
+	a.says(ctx, "2 and a witness (3 of metadata) instead of 1", 1, "layout", "preview")
+	a.must("layout", "apply", "--yes", "--wait")
+	return a, b, w, all
+}
+
+// eager has a witness look often for blocks that it can give up.
+var eager = []string{"HANGAR_BLOCKS_REPAIR_INTERVAL=1s"}
+
+// TestTwoHomesAndAWitness: a home is cut off, and reads and writes go on. Then the other home burns
+// down before the first has caught up, and nothing is lost.
+func TestTwoHomesAndAWitness(t *testing.T) {
+	net, ctx := netns.New(t), testContext(t, 5*time.Minute)
+	a, b, w, all := twoHomes(ctx, t, net)
+	b.holds(ctx, 3<<20, 4<<20)
+	w.holds(ctx, 0, 0)
+	all.add(ctx, a, "note", 10_000)
+	b.holds(ctx, 3<<20+10_000, 4<<20) // not in its row, which the witness would keep
+
+	net.Cut(b.Name(), netns.Everyone)
+	all.add(ctx, a, "while b is away", 2<<20)
+	eventually(ctx, t, "a copy", func() error {
+		_, err := a.s3().CopyObject(ctx, &s3.CopyObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("copy"), CopySource: aws.String(harness.Bucket + "/old%20photo")})
+		return err
+	})
+	all["copy"] = all["old photo"]
+	all.check(ctx, a)
+	w.holds(ctx, 2<<20, 6<<20)
+
+	a.run.Kill()
+	if err := os.RemoveAll(a.dir); err != nil {
+		t.Fatal(err)
+	}
+	net.Heal()
+	all.check(ctx, b)
+	all.add(ctx, b, "while a is gone", 2<<20)
+	if os.Getenv("HANGAR_LONG") == "" {
+		return
+	}
+
+	eventually(ctx, t, "a is locked out", func() error {
+		out, err := b.command("machine", "remove", "a", "--lost", "--yes")
+		if err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		return nil
+	})
+	c := newHome(t, net, "c")
+	c.start(nil, c.join(b)...)
+	b.must("layout", "apply", "--yes", "--wait")
+	w.holds(ctx, 0, 0)
+	b.says(ctx, "buckets, keys and layout", 3, "machine", "list")
+	b.run.Kill()
+	all.check(ctx, c)
+}
+
+// TestAFullWitness: while a home is away, content that only one disk would have is refused, and
+// all else goes on. Afterwards the witness is taken out again.
+func TestAFullWitness(t *testing.T) {
+	if os.Getenv("HANGAR_LONG") == "" {
+		t.Skip("set HANGAR_LONG=1")
+	}
+	net, ctx := netns.New(t), testContext(t, 5*time.Minute)
+	a, b, w, all := twoHomes(ctx, t, net)
+	w.run.Stop()
+	w.start([]string{"HANGAR_BLOCKS_RESERVE_MIB=1000000000"}, "server") // no disk has that much left
+	all.add(ctx, a, "both homes are there", 2<<20)
+	a.says(ctx, "takes no writes", 1, "health")
+
+	b.run.Kill()
+	all.add(ctx, a, "tiny", 500)
+	all.check(ctx, a)
+	err := put(ctx, a.s3(), "refused", content(99, 2<<20))
+	if t.Log(err); err == nil {
+		t.Error("a photo was acknowledged that one disk alone has")
+	}
+	b.start(nil, "server")
+	all.add(ctx, a, "b is back", 2<<20)
+	a.says(ctx, "buckets, keys and layout", 3, "machine", "list")
+	a.leaves(w)
+	all.check(ctx, b)
+}
