@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // runs reports whether this machine runs a service.
@@ -42,7 +42,7 @@ func (s *server) persist(ctx context.Context, step func() error) error {
 	for {
 		err := step()
 		_, several := s.net.Home()
-		if !several || !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Indeterminate) || lifecycle.Sleep(ctx, controlPause) != nil {
+		if !several || !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Indeterminate) || patience.Sleep(ctx, controlPause) != nil {
 			return err
 		}
 	}
