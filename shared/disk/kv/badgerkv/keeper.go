@@ -12,6 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4/table"
 	"github.com/dgraph-io/badger/v4/y"
 
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -71,7 +72,7 @@ func (s *Store) secure() (damaged bool) {
 			continue
 		}
 		path := table.NewFilename(t.ID, s.dir)
-		file, err := openTable(path, options.Snappy)
+		file, err := badgerfile.OpenTable(path, options.Snappy)
 		if err != nil {
 			if s.stillThere(t.ID) {
 				s.opt.Log.Error("a table cannot be read: what it held is lost until other nodes bring it back", "file", path, "error", err)
@@ -80,7 +81,7 @@ func (s *Store) secure() (damaged bool) {
 			}
 			continue
 		}
-		bad, found := file.damage(path, y.ParseKey(t.Right), s.opt.Log)
+		bad, found := damageOf(file, path, y.ParseKey(t.Right), s.opt.Log)
 		if len(bad) > 0 && s.stillThere(t.ID) {
 			s.damaged[t.ID], damaged = true, true
 			// All that follows, until it is written anew.
@@ -103,7 +104,7 @@ func (s *Store) secure() (damaged bool) {
 // of one cannot be read.
 func (s *Store) tables() (all []badger.TableInfo, err error) {
 	if db := s.db.Load(); db != nil {
-		err = guarded(func() error { all = db.Tables(); return nil })
+		err = badgerfile.Guarded(func() error { all = db.Tables(); return nil })
 	}
 	return all, err
 }
@@ -140,7 +141,7 @@ const liftKeys = 128
 
 // lift writes anew what the store has under the keys that follow the first bad block
 // of a table, and reports whether it could.
-func (s *Store) lift(t *sstable, bad map[int]bool, lost damages) (done bool) {
+func (s *Store) lift(t *badgerfile.Table, bad map[int]bool, lost damages) (done bool) {
 	if s.crowded() {
 		return false
 	}
@@ -149,19 +150,18 @@ func (s *Store) lift(t *sstable, bad map[int]bool, lost damages) (done bool) {
 		behind bool
 		err    error
 	)
-	for i := range t.blocks() {
+	for i := range t.Blocks() {
 		if behind = behind || bad[i]; !behind || bad[i] {
 			continue
 		}
-		var entries blockEntries
-		if entries, err = t.block(i); err != nil {
-			break
-		}
-		entries.each(func(key []byte, _ y.ValueStruct) {
-			if key = y.ParseKey(key); len(keys) == 0 || !bytes.Equal(keys[len(keys)-1], key) {
+		err = t.Keys(i, func(key []byte) {
+			if len(keys) == 0 || !bytes.Equal(keys[len(keys)-1], key) {
 				keys = append(keys, key)
 			}
 		})
+		if err != nil {
+			break
+		}
 		if len(keys) >= liftKeys {
 			if err = s.rewrite(keys, lost); err != nil {
 				break

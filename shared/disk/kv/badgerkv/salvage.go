@@ -2,10 +2,8 @@ package badgerkv
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -16,14 +14,12 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
-	"github.com/dgraph-io/badger/v4/options"
-	"github.com/dgraph-io/badger/v4/pb"
 	"github.com/dgraph-io/badger/v4/table"
 	"github.com/dgraph-io/badger/v4/y"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/protobuf/proto"
 
 	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -143,40 +139,21 @@ func (v *salvage) remakeManifest(damage error) error {
 		return err
 	}
 	same := len(files) == len(v.known)
-	var set pb.ManifestChangeSet
+	var tables []badgerfile.ListedTable
 	for _, path := range files {
 		id, ok := table.ParseFileID(path)
 		t, whole := v.known[id]
 		same = same && ok && whole
-		set.Changes = append(set.Changes, &pb.ManifestChange{
-			Id: id, Op: pb.ManifestChange_CREATE, Level: uint32(t.Level), Compression: t.Compression,
-		})
+		tables = append(tables, badgerfile.ListedTable{ID: id, Level: t.Level, Compression: t.Compression})
 	}
 	if _, err := os.Stat(filepath.Join(v.dir, tablesFile)); err != nil || !same {
 		return fault.Wrap(fault.Corrupt, damage, "the list of tables of %s is damaged", v.dir)
 	}
 	v.log.Error("the list of tables was damaged and is written anew", "dir", v.dir, "error", damage)
-	record, err := manifestRecord(&set)
-	if err != nil {
-		return err
-	}
-	// "Bdgr", no magic number of ours, version 8 of Badger's format.
-	data := append([]byte("Bdgr\x00\x00\x00\x08"), record...)
-	if err := atomicfile.Write(filepath.Join(v.dir, badger.ManifestFilename), data); err != nil {
+	if err := badgerfile.WriteManifest(v.dir, tables); err != nil {
 		return err
 	}
 	return v.readManifest()
-}
-
-// manifestRecord encodes changes of the manifest: length, checksum, data.
-func manifestRecord(set *pb.ManifestChangeSet) ([]byte, error) {
-	data, err := proto.Marshal(set)
-	if err != nil {
-		return nil, err
-	}
-	record := binary.BigEndian.AppendUint32(nil, uint32(len(data)))
-	record = binary.BigEndian.AppendUint32(record, crc32.Checksum(data, y.CastagnoliCrcTable))
-	return append(record, data...), nil
 }
 
 // look reads a table, or only what Badger needs to open it if it is as it was when it
@@ -186,10 +163,10 @@ func (v *salvage) look(id uint64, m badger.TableManifest) error {
 	was, whole := v.known[id]
 	info, err := os.Stat(path)
 	if err == nil {
-		var t *sstable
-		if t, err = openTable(path, m.Compression); err == nil {
+		var t *badgerfile.Table
+		if t, err = badgerfile.OpenTable(path, m.Compression); err == nil {
 			defer func() { _ = t.Close() }() // it was only read
-			if whole && v.trusted && info.Size() == was.Size && info.ModTime().Equal(was.Modified) && t.verify(t.blocks()-1) == nil {
+			if whole && v.trusted && info.Size() == was.Size && info.ModTime().Equal(was.Modified) && t.Verify(t.Blocks()-1) == nil {
 				return nil
 			}
 			return v.read(path, t, was.To)
@@ -208,12 +185,12 @@ func (v *salvage) look(id uint64, m badger.TableManifest) error {
 }
 
 // read reads all blocks of a table. to is its last key, if that is known.
-func (v *salvage) read(path string, t *sstable, to []byte) error {
-	bad, damage := t.damage(path, to, v.log)
+func (v *salvage) read(path string, t *badgerfile.Table, to []byte) error {
+	bad, damage := damageOf(t, path, to, v.log)
 	if len(bad) == 0 {
 		return nil
 	}
-	data, err := t.rebuild(bad)
+	data, err := t.Rebuild(bad, v.opt)
 	if err != nil {
 		return fault.Wrap(fault.Corrupt, err, "%s is damaged", path)
 	}
@@ -232,10 +209,10 @@ func (v *salvage) read(path string, t *sstable, to []byte) error {
 	return nil
 }
 
-// damage reads all blocks and returns those that are bad, and what was in them.
-func (t *sstable) damage(path string, to []byte, log *slog.Logger) (bad map[int]bool, found []Damage) {
-	for i := range t.blocks() {
-		err := t.verify(i)
+// damageOf reads all blocks of a table and returns those that are bad, and what was in them.
+func damageOf(t *badgerfile.Table, path string, to []byte, log *slog.Logger) (bad map[int]bool, found []Damage) {
+	for i := range t.Blocks() {
+		err := t.Verify(i)
 		if err == nil {
 			continue
 		}
@@ -246,16 +223,16 @@ func (t *sstable) damage(path string, to []byte, log *slog.Logger) (bad map[int]
 		bad[i] = true
 		// The first key behind it may have had its newest version in it.
 		end := to
-		if i+1 < t.blocks() {
-			end = slices.Clone(y.ParseKey(t.first(i + 1)))
+		if i+1 < t.Blocks() {
+			end = t.FirstKey(i + 1)
 		}
 		if bad[i-1] {
 			found[len(found)-1].To = end
 			continue
 		}
 		found = append(found, Damage{
-			File: filepath.Base(path), From: slices.Clone(y.ParseKey(t.first(i))), To: end, Found: time.Now(),
-			Filter: slices.Clone(t.index.BloomFilterBytes()), Version: t.index.MaxVersion(),
+			File: filepath.Base(path), From: t.FirstKey(i), To: end, Found: time.Now(),
+			Filter: t.Filter(), Version: t.MaxVersion(),
 		})
 	}
 	return bad, found
@@ -281,11 +258,7 @@ func (v *salvage) replace() error {
 	if len(v.gone) == 0 {
 		return nil
 	}
-	var set pb.ManifestChangeSet
-	for _, id := range v.gone {
-		set.Changes = append(set.Changes, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_DELETE})
-	}
-	if err := v.appendManifest(&set); err != nil {
+	if err := badgerfile.Unlist(v.dir, v.end, v.gone); err != nil {
 		return err
 	}
 	for _, id := range v.gone {
@@ -295,22 +268,6 @@ func (v *salvage) replace() error {
 		}
 	}
 	return atomicfile.Sync(v.dir)
-}
-
-func (v *salvage) appendManifest(set *pb.ManifestChangeSet) error {
-	record, err := manifestRecord(set)
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(filepath.Join(v.dir, badger.ManifestFilename), os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	err = f.Truncate(v.end)
-	if err == nil {
-		_, err = f.WriteAt(record, v.end)
-	}
-	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // remember writes down which tables a store has, but for the suspects. Those that
@@ -332,7 +289,7 @@ func remember(dir string, opt badger.Options, were []badger.TableInfo, suspects 
 		if t, ok := open[id]; ok {
 			k.From, k.To = y.ParseKey(t.Left), y.ParseKey(t.Right)
 		} else {
-			k.From, k.To, err = ends(path, m.Compression)
+			k.From, k.To, err = badgerfile.Ends(path, m.Compression)
 		}
 		// Any other is read when the store is opened.
 		if info, missing := os.Stat(path); err == nil && missing == nil && !suspects[id] {
@@ -342,20 +299,4 @@ func remember(dir string, opt badger.Options, were []badger.TableInfo, suspects 
 	}
 	slices.SortFunc(list.Tables, func(a, b known) int { return cmp.Compare(a.ID, b.ID) })
 	return writeJSON(filepath.Join(dir, tablesFile), list)
-}
-
-// ends reads the first and the last key of a table.
-func ends(path string, compression options.CompressionType) (from, to []byte, err error) {
-	t, err := openTable(path, compression)
-	if err != nil {
-		return nil, nil, err
-	}
-	err = guarded(func() error {
-		last, err := t.block(t.blocks() - 1)
-		if err == nil {
-			last.each(func(key []byte, _ y.ValueStruct) { to = y.ParseKey(key) })
-		}
-		return err
-	})
-	return slices.Clone(y.ParseKey(t.first(0))), to, errors.Join(err, t.Close())
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/table"
 
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -62,17 +61,17 @@ type verifier struct {
 
 // table reads all of a table.
 func (v *verifier) table(path string) error {
-	t, err := openTable(path, options.Snappy)
+	t, err := badgerfile.OpenTable(path, options.Snappy)
 	if err != nil {
 		return fault.Wrap(fault.Corrupt, err, "%s is damaged", path)
 	}
 	defer func() { _ = t.Close() }() // it was only read
-	for i := range t.blocks() {
+	for i := range t.Blocks() {
 		if err := v.ctx.Err(); err != nil {
 			return err
 		}
-		if err := t.verify(i); err != nil {
-			return fault.Wrap(fault.Corrupt, err, "%s is damaged: block %d of %d", path, i, t.blocks())
+		if err := t.Verify(i); err != nil {
+			return fault.Wrap(fault.Corrupt, err, "%s is damaged: block %d of %d", path, i, t.Blocks())
 		}
 		if took := time.Since(v.began); took >= verifyPiece {
 			if err := v.rest(v.ctx, took); err != nil {
@@ -82,16 +81,4 @@ func (v *verifier) table(path string) error {
 		}
 	}
 	return nil
-}
-
-// guarded makes a panic of read an error: so shows what is damaged in ways that
-// nobody thought of, and memory that the disk cannot fill.
-func guarded(read func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if what := recover(); what != nil {
-			err = fmt.Errorf("it cannot be read: %.200v", what)
-		}
-	}()
-	return read()
 }

@@ -1,4 +1,4 @@
-package badgerkv
+package badgerfile
 
 import (
 	"encoding/binary"
@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
+	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/fb"
 	"github.com/dgraph-io/badger/v4/options"
 	"github.com/dgraph-io/badger/v4/pb"
@@ -16,34 +18,35 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// sstable reads the file of a table without Badger's reader, which drops errors,
+// Table reads the file of a table without Badger's reader, which drops errors,
 // panics over some damage and maps the file. A table is blocks, then an index with
 // the first key and the place of each block, then a checksum of the index; the two
 // last are each followed by their length.
-type sstable struct {
+type Table struct {
 	file        *os.File
 	index       *fb.TableIndex
 	compression options.CompressionType
 	buf, plain  []byte // memory of the block read last
 }
 
-// openTable opens the table at path. An error says that nothing of it can be read.
-func openTable(path string, compression options.CompressionType) (t *sstable, err error) {
+// OpenTable opens the table at path. An error says that nothing of it can be read.
+func OpenTable(path string, compression options.CompressionType) (t *Table, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	t = &sstable{file: f, compression: compression}
-	err = guarded(t.readIndex)
+	t = &Table{file: f, compression: compression}
+	err = Guarded(t.readIndex)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("the index: %w", err), f.Close())
 	}
 	return t, nil
 }
 
-func (t *sstable) Close() error { return t.file.Close() }
+// Close closes the file.
+func (t *Table) Close() error { return t.file.Close() }
 
-func (t *sstable) readIndex() error {
+func (t *Table) readIndex() error {
 	info, err := t.file.Stat()
 	if err != nil {
 		return err
@@ -77,7 +80,7 @@ func (t *sstable) readIndex() error {
 		return err
 	}
 	t.index = fb.GetRootAsTableIndex(index, 0)
-	if t.blocks() == 0 {
+	if t.Blocks() == 0 {
 		return errors.New("it lists no blocks")
 	}
 	return nil
@@ -95,18 +98,35 @@ func checkSum(data, sum []byte) error {
 	return nil
 }
 
-func (t *sstable) blocks() int { return t.index.OffsetsLength() }
+// Blocks is the number of blocks.
+func (t *Table) Blocks() int { return t.index.OffsetsLength() }
 
-// first is the first key of block i, with its version.
-func (t *sstable) first(i int) []byte {
+// FirstKey is the first key of block i.
+func (t *Table) FirstKey(i int) []byte {
 	var at fb.BlockOffset
 	t.index.Offsets(&at, i)
-	return at.KeyBytes()
+	return slices.Clone(y.ParseKey(at.KeyBytes()))
 }
 
-// verify reads block i and holds it against its checksum.
-func (t *sstable) verify(i int) error {
-	return guarded(func() error {
+// Filter is the table's Bloom filter.
+func (t *Table) Filter() []byte { return slices.Clone(t.index.BloomFilterBytes()) }
+
+// MaxVersion is the newest version of any entry.
+func (t *Table) MaxVersion() uint64 { return t.index.MaxVersion() }
+
+// Keys calls do with the key of each entry of block i, in order: a key with several versions
+// comes several times.
+func (t *Table) Keys(i int, do func(key []byte)) error {
+	entries, err := t.block(i)
+	if err == nil {
+		entries.each(func(key []byte, _ y.ValueStruct) { do(y.ParseKey(key)) })
+	}
+	return err
+}
+
+// Verify reads block i and holds it against its checksum.
+func (t *Table) Verify(i int) error {
+	return Guarded(func() error {
 		_, err := t.block(i)
 		return err
 	})
@@ -114,7 +134,7 @@ func (t *sstable) verify(i int) error {
 
 // block returns the entries of block i, their places and its checksum removed from
 // the end. It is valid until the next call, and may panic over what is damaged.
-func (t *sstable) block(i int) (b blockEntries, err error) {
+func (t *Table) block(i int) (b blockEntries, err error) {
 	var at fb.BlockOffset
 	t.index.Offsets(&at, i)
 	if n := int(at.Len()); cap(t.buf) < n {
@@ -170,14 +190,14 @@ func (b blockEntries) each(do func(key []byte, value y.ValueStruct)) {
 	}
 }
 
-// rebuild returns the file of a table with the entries of the blocks that are not
+// Rebuild returns the file of a table with the entries of the blocks that are not
 // bad, nil when nothing is left.
-func (t *sstable) rebuild(bad map[int]bool) (data []byte, err error) {
+func (t *Table) Rebuild(bad map[int]bool, opt badger.Options) (data []byte, err error) {
 	b := table.NewTableBuilder(table.Options{
-		BlockSize: blockBytes, BloomFalsePositive: bloomFalse, Compression: t.compression, TableSize: uint64(t.index.UncompressedSize()),
+		BlockSize: opt.BlockSize, BloomFalsePositive: opt.BloomFalsePositive, Compression: t.compression, TableSize: uint64(t.index.UncompressedSize()),
 	})
 	defer b.Close()
-	for i := range t.blocks() {
+	for i := range t.Blocks() {
 		if bad[i] {
 			continue
 		}
@@ -192,4 +212,14 @@ func (t *sstable) rebuild(bad map[int]bool) (data []byte, err error) {
 		return nil, nil
 	}
 	return b.Finish(), nil
+}
+
+// Ends reads the first and the last key of a table.
+func Ends(path string, compression options.CompressionType) (from, to []byte, err error) {
+	t, err := OpenTable(path, compression)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = Guarded(func() error { return t.Keys(t.Blocks()-1, func(key []byte) { to = key }) })
+	return t.FirstKey(0), to, errors.Join(err, t.Close())
 }

@@ -1,0 +1,73 @@
+package badgerfile
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/pb"
+	"github.com/dgraph-io/badger/v4/y"
+	"google.golang.org/protobuf/proto"
+
+	"hangar.example/hangar.git/shared/disk/atomicfile"
+)
+
+// manifestHeader is "Bdgr", no magic number of ours, and version 8 of Badger's format.
+const manifestHeader = "Bdgr\x00\x00\x00\x08"
+
+// ListedTable is a table as the manifest lists it.
+type ListedTable struct {
+	ID          uint64
+	Level       uint8
+	Compression uint32
+}
+
+// WriteManifest replaces the manifest in dir by a list of the given tables.
+func WriteManifest(dir string, tables []ListedTable) error {
+	var set pb.ManifestChangeSet
+	for _, t := range tables {
+		set.Changes = append(set.Changes, &pb.ManifestChange{
+			Id: t.ID, Op: pb.ManifestChange_CREATE, Level: uint32(t.Level), Compression: t.Compression,
+		})
+	}
+	record, err := manifestRecord(&set)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(filepath.Join(dir, badger.ManifestFilename), append([]byte(manifestHeader), record...))
+}
+
+// Unlist takes tables out of the manifest in dir, whose last whole record ends at end.
+func Unlist(dir string, end int64, ids []uint64) error {
+	var set pb.ManifestChangeSet
+	for _, id := range ids {
+		set.Changes = append(set.Changes, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_DELETE})
+	}
+	record, err := manifestRecord(&set)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(filepath.Join(dir, badger.ManifestFilename), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	err = f.Truncate(end)
+	if err == nil {
+		_, err = f.WriteAt(record, end)
+	}
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// manifestRecord encodes changes of the manifest: length, checksum, data.
+func manifestRecord(set *pb.ManifestChangeSet) ([]byte, error) {
+	data, err := proto.Marshal(set)
+	if err != nil {
+		return nil, err
+	}
+	record := binary.BigEndian.AppendUint32(nil, uint32(len(data)))
+	record = binary.BigEndian.AppendUint32(record, crc32.Checksum(data, y.CastagnoliCrcTable))
+	return append(record, data...), nil
+}
