@@ -93,6 +93,8 @@ func walkCluster(do doing, metaID object.NodeID) {
 	do(200, "GetClusterHistory", "?zone=a&place=none", nil)
 	do(200, "ListEventRoutes", "", nil)
 	do(200, "SendTestEvent", "", m{"target": "orders"})
+	do(400, "InitCluster", "", m{"nodes": []m{}})
+	do(200, "InitCluster", "", m{"nodes": []m{}, "accessKeyId": "GKfirstaccesskey", "secretAccessKey": "thesecretofthefirstkey"})
 	do(200, "ConnectClusterNodes", "", []string{metaID.String() + "@10.0.0.1:3901", "nonsense"})
 	do(200, "InviteMachine", "", m{"addresses": []string{"home.example.org:3901"}})
 	do(200, "ListMachines", "", nil)

@@ -66,6 +66,7 @@ func operations() []operation {
 		read("ListEventRoutes", tagCluster, "Which programs are to hear of changes in buckets, and what they have yet to take. An extension.", listEventRoutes),
 		write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent),
 		write("PlanCluster", tagCluster, "What a cluster would hold and survive. It need not exist. An extension.", planCluster),
+		write("InitCluster", tagCluster, "Gives a new cluster its first layout, access key and bucket. May be repeated: what is there, or was deleted, stays so. An extension.", initCluster),
 		write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes),
 		write("InviteMachine", tagCluster, "Makes an invitation with which another machine joins the cluster of a hangar server. An extension.", inviteMachine),
 		read("ListMachines", tagCluster, "The machines of a cluster of several hangar server. An extension.", listMachines, ofMachine),

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -25,6 +26,8 @@ type BootstrapInput struct {
 	// if there never was a key, unless LeaveKeys is set.
 	AccessKey, SecretKey string
 	LeaveKeys            bool
+	// KeyName is the name of the first key; empty means "default".
+	KeyName string
 	// Keep, unless nil, is told of a generated key before it is made: a secret
 	// that nobody kept when the process died could not be had again by looking
 	// where it should be. If it fails no key is made.
@@ -128,7 +131,7 @@ func (o *Ops) bootLayout(ctx context.Context, in BootstrapInput, out *Bootstrapp
 }
 
 func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, out *Bootstrapped) (err error) {
-	k := control.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: "default", AllowCreateBucket: true, Created: o.now().UTC()}
+	k := control.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: cmp.Or(in.KeyName, "default"), AllowCreateBucket: true, Created: o.now().UTC()}
 	switch {
 	case (in.AccessKey == "") != (in.SecretKey == ""):
 		return fault.New(fault.Invalid, "a default access key needs its secret key, and the other way round")

@@ -6,10 +6,8 @@ package birth
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -61,18 +59,28 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 	if err != nil {
 		return made, fmt.Errorf("the cluster did not come up: %w", err)
 	}
-	if s.LayoutVersion == 0 {
-		err = c.applyLayout(ctx, s.Nodes)
-	} else {
-		for _, n := range s.Nodes {
-			if n.Role == nil {
-				made.Idle = append(made.Idle, n.ID)
-			}
+	in := adminv2.Init{AccessKeyID: c.AccessKey, SecretAccessKey: c.SecretKey, Bucket: c.Bucket}
+	for _, n := range s.Nodes {
+		switch {
+		case s.LayoutVersion == 0 && c.OfDisks:
+			in.Nodes = append(in.Nodes, adminv2.FirstRole{ID: n.ID, Zone: n.Zone, Capacity: diskOf(n)})
+		case s.LayoutVersion == 0:
+			in.Nodes = append(in.Nodes, adminv2.FirstRole{ID: n.ID, Zone: n.Zone, Capacity: cmp.Or(c.Capacity, nominalCapacity)})
+		case n.Role == nil:
+			made.Idle = append(made.Idle, n.ID)
 		}
 	}
-	if err == nil {
-		err = c.makeKey(ctx, &made)
+	// A cluster that lacks nothing is not asked: its admin processes may be of an earlier version.
+	var keys []adminv2.KeyItem
+	if err := c.call(ctx, get("ListKeys"), &keys); err != nil {
+		return made, err
 	}
+	if s.LayoutVersion > 0 && slices.ContainsFunc(keys, func(k adminv2.KeyItem) bool { return k.ID == c.AccessKey }) {
+		return made, nil
+	}
+	var out adminv2.Initialized
+	err = c.call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "InitCluster", Body: in}, &out)
+	made.Key, made.KeyDeleted = out.KeyMade, out.KeyDeleted
 	return made, err
 }
 
@@ -135,71 +143,6 @@ func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err err
 	return s, nil
 }
 
-// applyLayout makes the first layout.
-func (c Cluster) applyLayout(ctx context.Context, nodes []adminv2.NodeStatus) error {
-	roles := make([]adminv2.RoleChange, 0, len(nodes))
-	for _, n := range nodes {
-		capacity := cmp.Or(c.Capacity, nominalCapacity)
-		if c.OfDisks {
-			capacity = diskOf(n)
-		}
-		roles = append(roles, adminv2.RoleChange{ID: n.ID, Zone: &n.Zone, Capacity: &capacity})
-	}
-	var staged adminv2.ClusterLayout
-	if err := c.call(ctx, post("UpdateClusterLayout", adminv2.LayoutUpdate{Roles: roles}), &staged); err != nil {
-		return err
-	}
-	return c.call(ctx, post("ApplyClusterLayout", adminv2.AtVersion{Version: new(staged.Version + 1)}), nil)
-}
-
-// makeKey imports the cluster's access key and makes the bucket asked for.
-func (c Cluster) makeKey(ctx context.Context, made *Made) error {
-	var keys []adminv2.KeyItem
-	if err := c.call(ctx, get("ListKeys"), &keys); err != nil {
-		return err
-	}
-	for _, k := range keys {
-		if k.ID == c.AccessKey {
-			return nil
-		}
-	}
-	in := adminv2.KeyImport{AccessKeyID: c.AccessKey, SecretAccessKey: c.SecretKey, Name: new("first"), UnlessDeleted: true}
-	err := c.call(ctx, post("ImportKey", in), nil)
-	if refused, ok := errors.AsType[*adminclient.Error](err); ok && refused.Code == "KeyAlreadyExists" {
-		made.KeyDeleted, err = c.lacksKey(ctx) // or else somebody has made it at this moment
-		return err
-	}
-	if err != nil {
-		return err
-	}
-	made.Key = true
-	allow := post("UpdateKey", adminv2.KeyChange{Allow: &adminv2.KeyPermChange{CreateBucket: true}})
-	allow.Query = url.Values{"id": {c.AccessKey}}
-	if err := c.call(ctx, allow, nil); err != nil {
-		return err
-	}
-	if c.Bucket == "" {
-		return nil
-	}
-	var bucket adminv2.BucketInfo
-	if err := c.call(ctx, post("CreateBucket", adminv2.NewBucket{GlobalAlias: &c.Bucket}), &bucket); err != nil {
-		return err
-	}
-	return c.call(ctx, post("AllowBucketKey", adminv2.PermissionChange{
-		BucketID: string(bucket.ID), AccessKeyID: c.AccessKey, Permissions: &adminv2.BucketPermChange{Read: true, Write: true, Owner: true},
-	}), nil)
-}
-
-func (c Cluster) lacksKey(ctx context.Context) (bool, error) {
-	look := get("GetKeyInfo")
-	look.Query = url.Values{"id": {c.AccessKey}}
-	err := c.call(ctx, look, nil)
-	if answer, ok := errors.AsType[*adminclient.Error](err); ok && answer.Missing() {
-		return true, nil
-	}
-	return false, err
-}
-
 // KeyDeleted tells an operator of a key that is not made again.
 func KeyDeleted(id string) string {
 	return fmt.Sprintf("Access key %s was deleted and stays so. To have it again: hangar key import %s SECRET", id, id)
@@ -213,16 +156,9 @@ func (c Cluster) call(ctx context.Context, r adminclient.Request, out any) error
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.Operation, err)
 	}
-	if out == nil {
-		return nil
-	}
 	return a.Decode(out)
 }
 
 func get(op string) adminclient.Request {
 	return adminclient.Request{Method: http.MethodGet, Operation: op}
-}
-
-func post(op string, in any) adminclient.Request {
-	return adminclient.Request{Method: http.MethodPost, Operation: op, Body: in}
 }

@@ -72,7 +72,7 @@ var operations = []string{
 	"DeleteAdminToken", "DeleteBucket", "DeleteKey", "DenyBucketKey", "EndOldSecret", "ExportControlRecords", "ExportRowHeads", "ExportRows", "GetAdminTokenInfo", "GetBlockInfo", "GetBucketInfo",
 	"GetClusterHealth", "GetClusterHistory", "GetClusterLayout", "GetClusterLayoutHistory", "GetClusterStatistics", "GetClusterStatus",
 	"GetCurrentAdminTokenInfo", "GetKeyInfo", "GetNodeInfo", "GetNodeStatistics", "GetWorkerInfo", "GetWorkerVariable",
-	"ImportControlRecords", "ImportKey", "ImportRows", "InspectObject", "InviteMachine", "LaunchRepairOperation", "ListAdminTokens", "ListBlockErrors", "ListBuckets", "ListBucketsInfo", "ListDeletedObjects", "ListEventRoutes", "ListKeys", "ListKeysInfo", "ListMachines",
+	"ImportControlRecords", "ImportKey", "ImportRows", "InitCluster", "InspectObject", "InviteMachine", "LaunchRepairOperation", "ListAdminTokens", "ListBlockErrors", "ListBuckets", "ListBucketsInfo", "ListDeletedObjects", "ListEventRoutes", "ListKeys", "ListKeysInfo", "ListMachines",
 	"ListObjectVersions", "ListWorkers", "PlanCluster", "PreviewClusterLayoutChanges", "PurgeBlocks", "ReferenceBlocks", "RemoveBucketAlias", "RemoveMachine", "RenewKey", "RetryBlockResync", "RestoreObjects", "RevertClusterLayout",
 	"SendTestEvent", "SetWorkerVariable", "SetZoneLimit", "UpdateAdminToken", "UpdateBucket", "UpdateClusterLayout", "UpdateKey",
 }

@@ -1,0 +1,33 @@
+package httpapi
+
+import (
+	"fmt"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
+	if err := tooMany(len(in.Nodes)); err != nil {
+		return out, err
+	}
+	if in.AccessKeyID == "" || in.SecretAccessKey == "" {
+		return out, invalid("give accessKeyId and secretAccessKey of the first key")
+	}
+	first := ops.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: "first", Bucket: in.Bucket}
+	for _, n := range in.Nodes {
+		id, err := object.ParseNodeID(n.ID)
+		if err != nil {
+			return out, invalid(fmt.Sprintf("%.100q is no id of a node", n.ID))
+		}
+		first.Roles = append(first.Roles, control.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
+	}
+	made, receipt, err := c.s.ops.Init(c.ctx, first)
+	if err != nil {
+		return out, err
+	}
+	c.applied(receipt)
+	return adminv2.Initialized{KeyMade: made.MadeKey, KeyDeleted: made.KeyDeleted}, nil
+}

@@ -1,0 +1,38 @@
+package ops
+
+import (
+	"context"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+)
+
+// Init is Bootstrap by order of an operator, for a cluster of separate processes whose admin
+// service runs already. A key that exists keeps its secret, and the bucket is made only
+// together with the key.
+func (o *Ops) Init(ctx context.Context, in BootstrapInput) (out Bootstrapped, receipt Receipt, err error) {
+	v, err := o.store.Sync(ctx, o.mirror)
+	if err != nil {
+		return out, receipt, err
+	}
+	if v.Cluster.ID == "" {
+		return out, receipt, fault.New(fault.Unavailable, "the admin service is still starting")
+	}
+	in.Region, in.ReplicationFactor, in.PartitionBits = v.Cluster.Region, v.Cluster.ReplicationFactor, v.Cluster.PartitionBits
+	deleted, err := o.store.WasKey(ctx, in.AccessKey)
+	if err != nil {
+		return out, receipt, err
+	}
+	if deleted || v.Key(in.AccessKey) != nil {
+		in.AccessKey, in.SecretKey, in.Bucket, in.LeaveKeys = "", "", "", true
+	}
+	if out, err = o.Bootstrap(ctx, in); err != nil {
+		return out, receipt, err
+	}
+	out.KeyDeleted = deleted
+	v = o.View()
+	if out.MadeLayout {
+		o.note(ctx, v.Layout)
+	}
+	receipt, err = o.done(ctx, v.Revision, nil)
+	return out, receipt, err
+}
