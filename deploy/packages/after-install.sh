@@ -35,6 +35,7 @@ else
 fi
 cat <<TEXT
   Start it:          $start
+  Or join a cluster: hangar join LINE --package
   Endpoint and keys: cat /var/lib/hangar/credentials.json
   How is it?         hangar --data /var/lib/hangar status
 TEXT

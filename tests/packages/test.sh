@@ -133,6 +133,36 @@ client copy "$work/files" hangar:old-bucket/more
 [ "$(listens)" = '*:3900 *:3903 *:3904' ] || die "it listens on $(listens), not as before"
 inside journalctl --no-pager -o cat -u hangar | grep 'To keep them out' || die 'it does not say how to close it'
 
+say 'Joined to another machine by one line'
+inside systemctl disable --quiet --now hangar
+inside mv /var/lib/hangar /var/lib/hangar.old
+other() { inside hangar --data /root/other "$@"; }
+inside systemd-run --quiet --unit=other -E HANGAR_S3_ADDR=127.0.0.1:4900 -E HANGAR_ADMIN_ADDR=127.0.0.1:4903 -E HANGAR_K2V_ADDR= \
+	-E HANGAR_WEB_ADDR= -E HANGAR_CLUSTER_ADDR=127.0.0.1:4901 hangar server --data /root/other
+for _ in $(seq 300); do
+	line=$(other invite 2>/dev/null) && break
+	sleep 0.1
+done
+# shellcheck disable=SC2086 # the line is typed as it was printed
+inside $line --package || die 'it does not join'
+healthy
+inside systemctl is-enabled --quiet hangar || die 'it would not start with the machine'
+[ "$(inside stat -c %U /var/lib/hangar/machine.json)" = hangar ] || die 'its key does not belong to its own user'
+inside hangar --data /var/lib/hangar layout config --copies 2 >/dev/null
+inside hangar --data /var/lib/hangar layout apply --yes --wait >"$work/said" 2>&1 || { cat "$work/said"; die 'its part is not applied'; }
+client copy "$work/files" hangar:joined-bucket/files
+inside systemctl restart hangar
+healthy
+client check --download "$work/files" hangar:joined-bucket/files
+other layout config --copies 1 >/dev/null
+other machine remove "$(inside hostname | tr '[:upper:]' '[:lower:]')" --yes >"$work/said" 2>&1 || { cat "$work/said"; die 'it is not taken out'; }
+for _ in $(seq 300); do
+	inside systemctl is-failed --quiet hangar && break
+	sleep 0.1
+done
+inside systemctl is-failed --quiet hangar || die 'a machine that was taken out is started again and again'
+inside systemctl stop other
+
 say 'The services of a cluster'
 inside systemctl stop hangar
 install /root/services.deb

@@ -54,6 +54,26 @@ func TestWhatFits(t *testing.T) {
 	}
 }
 
+// TestAWitnessIsProposed: to two machines, and not to three.
+func TestAWitnessIsProposed(t *testing.T) {
+	two := nodes(4, 4)
+	c := Cluster{Nodes: []Node{in("home", two[0]), in("parents", two[1])}}
+	c.Objects = 1_000_000
+	for _, c.Witness = range []bool{false, true} {
+		f, err := Make(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		one := Tolerance{Nodes: 1, Zones: 1}
+		if w := f.Witness; w == nil || w.Away != one || w.Bytes > 2e9 || (f.Away == one) != c.Witness || f.Lost != one {
+			t.Errorf("planned %v: %+v, away %+v, lost %+v", c.Witness, w, f.Away, f.Lost)
+		}
+	}
+	if f, err := Make(Cluster{Nodes: nodes(4, 4, 4)}); err != nil || f.Witness != nil {
+		t.Errorf("three copies: %+v, %v", f, err)
+	}
+}
+
 func TestRefused(t *testing.T) {
 	for name, c := range map[string]Cluster{
 		"nothing": {}, "no disk": {Nodes: []Node{{Name: "a"}}}, "too few": {Nodes: nodes(1), Copies: 2},

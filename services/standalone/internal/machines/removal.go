@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -13,7 +12,16 @@ import (
 )
 
 // errRemoved tells a machine that it belongs to the cluster no more.
-var errRemoved = errors.New("this machine was removed from its cluster: the others no longer let it in, and it may be erased. To have it join anew, run hangar invite on one of them, and hangar join LINE here with an empty folder")
+var errRemoved error = removal("this machine was removed from its cluster: the others no longer let it in, and it may be erased. To have it join anew, run hangar invite on one of them, and hangar join LINE here with an empty folder")
+
+// removal is the type of errRemoved.
+type removal string
+
+func (r removal) Error() string { return string(r) }
+
+// ExitCode is that of the command line for a thing that does not exist. The unit of the
+// package does not start the server again after this code.
+func (removal) ExitCode() int { return 5 }
 
 // removed reports whether the machine that the state is of was removed.
 func (s *state) removed() bool {
