@@ -113,6 +113,9 @@ func TestImport(t *testing.T) {
 	if got, want := history(ctx, t, now, bucket), history(ctx, t, old, bucket); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
+	if got, want := states(ctx, t, now, bucket), states(ctx, t, old, bucket); got != want {
+		t.Errorf("with the ids of versions got\n%s\nwant\n%s", got, want)
+	}
 	if got, want := written(ctx, t, now, bucket, "parts"), written(ctx, t, old, bucket, "parts"); !got.Equal(want) {
 		t.Errorf("the copy was written at %v, the original at %v", got, want)
 	}

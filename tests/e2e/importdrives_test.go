@@ -90,7 +90,7 @@ func importDrives(t *testing.T, program string, drives int, lost []int) {
 
 	// An old version that is lost for good does not keep back those after it.
 	spoil(t, dir, torn)
-	for _, want := range []moved{{Objects: 3, Copied: 2, Failed: 1}, {Objects: 3, AlreadyThere: 1, Failed: 1}} {
+	for _, want := range []moved{{Objects: 3, Copied: 2, Failed: 1}, {Objects: 3, AlreadyThere: 2, Failed: 1}} {
 		if got := moveFrom(t, from, to, 6, torn, "--s3", to.S3); got != want {
 			t.Errorf("with an old version lost: %+v, want %+v", got, want)
 		}
@@ -199,11 +199,11 @@ func states(ctx context.Context, t *testing.T, c *s3.Client, bucket string) stri
 			set = append(set, *tag.Key+"="+*tag.Value)
 		}
 		slices.Sort(set)
-		fmt.Fprintln(&all, *v.Key, *v.ETag, *v.Size, *v.IsLatest, v.LastModified.Truncate(time.Second), fmt.Sprintf("%x", sum.Sum(nil)), aws.ToString(o.ContentType),
+		fmt.Fprintln(&all, *v.Key, *v.VersionId, *v.ETag, *v.Size, *v.IsLatest, v.LastModified.Truncate(time.Second), fmt.Sprintf("%x", sum.Sum(nil)), aws.ToString(o.ContentType),
 			aws.ToString(o.CacheControl), o.Metadata, set, o.ObjectLockMode, aws.ToTime(o.ObjectLockRetainUntilDate).Truncate(time.Second), o.ObjectLockLegalHoldStatus)
 	}
 	for _, m := range out.DeleteMarkers {
-		fmt.Fprintln(&all, *m.Key, "deleted", *m.IsLatest)
+		fmt.Fprintln(&all, *m.Key, "deleted", *m.VersionId, *m.IsLatest)
 	}
 	return all.String()
 }

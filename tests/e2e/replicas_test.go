@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os/exec"
@@ -89,10 +88,10 @@ func (m *moving) ids(c *s3.Client) string {
 	must(m.t, err)
 	var all strings.Builder
 	for _, v := range out.Versions {
-		fmt.Fprintln(&all, *v.Key, *v.VersionId, *v.IsLatest, v.LastModified)
+		fmt.Fprintln(&all, *v.Key, *v.VersionId, *v.IsLatest, v.LastModified.Unix())
 	}
 	for _, d := range out.DeleteMarkers {
-		fmt.Fprintln(&all, *d.Key, "deleted", *d.VersionId, *d.IsLatest, d.LastModified)
+		fmt.Fprintln(&all, *d.Key, "deleted", *d.VersionId, *d.IsLatest, d.LastModified.Unix())
 	}
 	return all.String()
 }
@@ -102,7 +101,7 @@ func (m *moving) agree(after string) {
 	m.t.Helper()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	for limit := time.After(2 * time.Minute); ; {
+	for limit := time.After(time.Minute); ; {
 		want, got := m.ids(m.from), m.ids(m.to)
 		if want == got {
 			want, got = states(m.ctx, m.t, m.from, m.bucket), states(m.ctx, m.t, m.to, m.bucket)
@@ -163,6 +162,7 @@ func TestMinIOReplicates(t *testing.T) {
 	m.agree("changes of tags and of a legal hold")
 	m.mc("retention", "set", "governance", "2d", "old/moving/held", "--version-id", *held)
 	m.mc("legalhold", "set", "old/moving/empty")
+	m.mc("tag", "remove", "old/moving/a", "--version-id", *second)
 	m.agree("changes of locks")
 	m.remove("a", marker)
 	m.agree("the deletion of a delete marker")
@@ -186,7 +186,7 @@ func TestMinIOReplicatesOldObjects(t *testing.T) {
 	_, err = m.to.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket})
 	must(t, err)
 	m.put("a", "from before versioning")
-	m.put("b", string(bytes.Repeat([]byte("b"), 100_000)))
+	m.put("b", strings.Repeat("b", 100_000))
 	for _, c := range []*s3.Client{m.from, m.to} {
 		_, err = c.PutBucketVersioning(m.ctx, &s3.PutBucketVersioningInput{
 			Bucket: &m.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
@@ -201,4 +201,42 @@ func TestMinIOReplicatesOldObjects(t *testing.T) {
 	m.remove("a", aws.String("null"))
 	m.remove("folder/", nil)
 	m.agree("deletions")
+}
+
+// TestImportBesideReplication: both copy the same versions under the same ids, whichever is first.
+func TestImportBesideReplication(t *testing.T) {
+	m := startMoving(t, "beside")
+	for _, c := range []*s3.Client{m.from, m.to} {
+		_, err := c.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket, ObjectLockEnabledForBucket: aws.Bool(true)})
+		must(t, err)
+	}
+	first := m.put("a", "1")
+	m.put("a", strings.Repeat("long ", 100_000))
+	m.remove("a", nil)
+	m.put("folder/", "")
+	inParts(m.ctx, t, m.from, m.bucket, "parts", "")
+	m.replicate()
+	m.put("a", "replicated before the older versions")
+	copyAll := func(more ...string) {
+		t.Helper()
+		out, err := harness.TryCommand(t, []string{
+			"AWS_ACCESS_KEY_ID=minioadmin", "AWS_SECRET_ACCESS_KEY=minioadmin", "AWS_CA_BUNDLE=",
+			"HANGAR_ADMIN_ENDPOINT=" + m.hangar.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
+		}, harness.Bin(t, "hangar"), append([]string{"import", *m.from.Options().BaseEndpoint, m.bucket, "--s3", m.hangar.S3}, more...)...)
+		if err != nil {
+			t.Fatalf("%s%v", out, err)
+		}
+	}
+	copyAll()
+	m.agree("an import")
+	m.resync()
+	for i := range 20 {
+		if m.put("a", fmt.Sprint(i)); i%5 == 0 {
+			copyAll("--delete")
+		}
+	}
+	m.mc("tag", "set", "old/beside/a", "--version-id", *first, "new=tag")
+	m.agree("imports between writes, and new tags")
+	m.remove("a", first)
+	m.agree("the deletion of an imported version")
 }

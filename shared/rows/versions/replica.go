@@ -39,8 +39,10 @@ func (c *Change) Original(replica *record.ObjectHead) (*record.ObjectHead, error
 	return found, err
 }
 
+// sameNull allows for copies that were made by a listing, which may tell whole seconds only.
 func sameNull(a, b *record.ObjectHead) bool {
-	return a.Modified.Equal(b.Modified) && a.Size == b.Size && a.Marker == b.Marker
+	return (a.Modified.Truncate(time.Second).Equal(b.Modified) || b.Modified.Truncate(time.Second).Equal(a.Modified) || a.Modified.Equal(b.Modified)) &&
+		a.Size == b.Size && a.Marker == b.Marker
 }
 
 // standIn is the id that a null version gets when it meets a newer null version. Every store
@@ -77,7 +79,7 @@ func (c *Change) Insert(head record.ObjectHead, content []byte) error {
 			return err
 		}
 	}
-	c.made, c.content, c.replicated = &head, content, true
+	c.made, c.content, c.replicated = &head, content, head.Replica
 	return c.place(head, content)
 }
 

@@ -166,7 +166,7 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 		info, err := s.repeated(in, f)
 		return info, nil, err
 	}
-	if f.madeOf(in.Upload) && f.head.Replica { // of other parts
+	if f.madeOf(in.Upload) && held.Attributes.Replica { // of other parts
 		return Info{}, nil, noSuchUpload(in.Upload)
 	}
 	var as cipher
@@ -184,10 +184,10 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 	if err != nil {
 		return Info{}, nil, err
 	}
+	sent := head
 	if err := s.completeReplica(&in, &head); err != nil {
 		return Info{}, nil, err
 	}
-	sent := head
 	head, row, err := s.row(in.Location, as, head, body)
 	if err != nil {
 		return Info{}, nil, err
@@ -198,7 +198,7 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 		for _, p := range parts {
 			unused = append(unused, p.Manifest.ID)
 		}
-		info, err := s.again(ctx, in.Location, &sent, in.Replica)
+		info, err := s.again(ctx, in.Location, sent, in.Replica)
 		return info, unused, err
 	}
 	if err != nil {

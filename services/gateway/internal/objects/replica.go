@@ -26,6 +26,9 @@ type Replica struct {
 	ETag    string
 	Changed record.Stamps
 	versions.Warrant
+	// Imported says that the copy is made once, by hangar import. The version is no replica
+	// then, and counts as written here. The completion of an upload has ID only if Imported.
+	Imported bool
 	// MayPurge says that the sender may remove versions, though it asks for a delete marker.
 	MayPurge bool
 }
@@ -51,7 +54,7 @@ func (r *Replica) name(a record.Attributes) record.Attributes {
 // of encrypted content does not follow from the content. An ETag that tells of other parts
 // than the replica has cannot be kept.
 func (r *Replica) date(h *record.ObjectHead) {
-	h.Modified = r.Modified.Truncate(time.Millisecond).UTC()
+	h.Modified, h.Replica = r.Modified.Truncate(time.Millisecond).UTC(), !r.Imported
 	if h.Serial == 0 {
 		h.Serial = r.Order
 	}
@@ -111,8 +114,7 @@ func (s *Service) putReplica(ctx context.Context, in PutInput) (Info, error) {
 	if copied {
 		head.MD5 = in.Body.MD5()
 	}
-	in.Replica.date(&head)
-	if info, err = s.again(ctx, in.Location, &head, in.Replica); err != nil && !copied {
+	if info, err = s.again(ctx, in.Location, head, in.Replica); err != nil && !copied {
 		return Info{}, refusal
 	}
 	return info, err
@@ -120,10 +122,12 @@ func (s *Service) putReplica(ctx context.Context, in PutInput) (Info, error) {
 
 // completeReplica makes head a replica, if its upload began as that of a replica.
 func (s *Service) completeReplica(in *CompleteInput, head *record.ObjectHead) error {
-	switch {
+	switch r := in.Replica; {
+	case r != nil && r.Imported && (!head.Replica || head.Given != r.ID): // an import goes on with uploads that it finds
+		return invalid("The upload is not that of version %s.", r.ID)
 	case !head.Replica:
 		return nil
-	case in.Replica == nil:
+	case r == nil:
 		return fault.New(fault.Denied, "Only replication can complete the upload of a replica.")
 	}
 	in.If.replica = in.Replica
@@ -156,10 +160,12 @@ func (s *Service) insert(ctx context.Context, at Location, head *record.ObjectHe
 }
 
 // again answers a replica that the object has already: the content stays, and the version
-// takes newer tags and locks. sent is not sealed.
-func (s *Service) again(ctx context.Context, at Location, sent *record.ObjectHead, r *Replica) (Info, error) {
+// takes newer tags and locks. sent has the name of the replica and the MD5 of its content.
+func (s *Service) again(ctx context.Context, at Location, sent record.ObjectHead, r *Replica) (Info, error) {
+	ofContent := etag(sent.MD5, sent.Parts)
+	r.date(&sent)
 	return s.merge(ctx, at, sent.Attributes, r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
-		found, err := c.Original(sent)
+		found, err := c.Original(&sent)
 		if err != nil {
 			return nil, err
 		}
@@ -167,7 +173,7 @@ func (s *Service) again(ctx context.Context, at Location, sent *record.ObjectHea
 			return nil, fault.New(fault.Unavailable, "version %s of %q was deleted meanwhile", sent.Name(), at.Key)
 		}
 		have, err := s.etag(found)
-		if err == nil && (found.Marker || found.Size != sent.Size || have != r.ETag && have != etag(sent.MD5, sent.Parts)) {
+		if err == nil && (found.Marker || found.Size != sent.Size || have != r.ETag && have != ofContent) {
 			err = otherVersion(at, sent.Name())
 		}
 		return found, err
@@ -214,6 +220,9 @@ func (s *Service) AlterReplica(ctx context.Context, at Location, r Replica, with
 	}
 	defer leave()
 	at.VersionID = r.ID.String()
+	if r.Changed.Tags == 0 && !r.Modified.IsZero() { // MinIO has no stamp for the removal of a version's first tags
+		r.Changed.Tags = uint64(r.Modified.UnixMicro())
+	}
 	return s.merge(ctx, at, r.name(theirs), r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
 		found, err := altered(c, at)
 		if err == nil && r.ID.IsNull() && !r.sameTime(found) {

@@ -21,6 +21,7 @@ const (
 	hdrSourceETag     = "x-minio-source-etag"
 	hdrSourceMarker   = "x-minio-source-deletemarker"
 	hdrSourceOrder    = "x-hangar-source-order"
+	hdrImport         = "x-hangar-import"
 	hdrTagsStamp      = "x-minio-source-replication-tagging-timestamp"
 	hdrRetentionStamp = "x-minio-source-replication-retention-timestamp"
 	hdrHoldStamp      = "x-minio-source-replication-legalhold-timestamp"
@@ -82,7 +83,13 @@ func (c *call) replica() (*objects.Replica, error) {
 		return nil, fail(notImplemented, "Objects that are encrypted with a key of the client (SSE-C) cannot be replicated to Hangar.")
 	}
 	r := &objects.Replica{ETag: unquote(c.header(hdrSourceETag))}
-	r.ID, _ = record.ParseVersionName(id) // see checkVersion
+	if r.Imported = c.header(hdrImport) != ""; r.Imported && !named {
+		id = c.header(hdrImport)
+	}
+	var known bool
+	if r.ID, known = record.ParseVersionName(id); !known && id != "" {
+		return nil, objects.CheckVersion(id)
+	}
 	if err := c.replicaTimes(r); err != nil {
 		return nil, err
 	}

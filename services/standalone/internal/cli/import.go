@@ -184,7 +184,7 @@ func (m *moving) copy(c *client, cmd *cobra.Command, key string, from, to migrat
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	o := migrate.Options{Beside: m.beside, Overwrite: m.overwrite, Delete: m.remove, Partial: m.partial, Tell: report.add}
 	if !m.back {
-		o.KeyID = key
+		o.KeyID, o.KeepIDs = key, true
 	}
 	left := func(migrate.Copied) string { return "" }
 	o.Progress = func(b migrate.Copied) {

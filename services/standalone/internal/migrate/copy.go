@@ -49,7 +49,7 @@ type copying struct {
 // copy copies a version. bySize says that only its size could be compared with the original.
 func (c *copying) copy(ctx context.Context) (bySize bool, err error) {
 	if c.marker {
-		_, err := c.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: c.bucket, Key: &c.key}, at(c.modified))
+		_, err := c.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: c.bucket, Key: &c.key}, at(c.modified), underID(c.version))
 		return false, err
 	}
 	var etag string
@@ -67,11 +67,20 @@ func (c *copying) copy(ctx context.Context) (bySize bool, err error) {
 		return bySize || c.blind, err
 	}
 	if want := aws.ToString(c.head.ETag); strings.Trim(etag, `"`) != strings.Trim(want, `"`) {
-		err := fmt.Errorf("the copy has the ETag %s and the original %s: it was changed on its way", etag, want)
-		_, removed := c.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: c.bucket, Key: &c.key, IfMatch: &etag})
-		return false, errors.Join(err, removed)
+		return false, c.discard(ctx, etag, fmt.Errorf("the copy has the ETag %s and the original %s: it was changed on its way", etag, want))
 	}
 	return false, nil
+}
+
+// discard deletes a copy that is wrong, and returns why. A copy under the original's id goes for
+// good, or the right content could never follow.
+func (c *copying) discard(ctx context.Context, etag string, why error) error {
+	in := &s3.DeleteObjectInput{Bucket: c.bucket, Key: &c.key, IfMatch: &etag}
+	if c.order != 0 {
+		in.VersionId = &c.id
+	}
+	_, err := c.to.DeleteObject(ctx, in)
+	return errors.Join(why, err)
 }
 
 // resolve finds out why a condition failed: the copy arrived and its answer was lost, or
@@ -255,10 +264,10 @@ func (c *copying) whole(ctx context.Context) (etag string, bySize bool, err erro
 	}
 	put.IfNoneMatch, put.IfMatch = c.guard()
 	put.ObjectLockMode, put.ObjectLockRetainUntilDate, put.ObjectLockLegalHoldStatus = lock(c.head)
-	if !c.blind && (put.ObjectLockMode != "" || put.ObjectLockLegalHoldStatus != "") {
+	if !c.blind && (c.order != 0 || put.ObjectLockMode != "" || put.ObjectLockLegalHoldStatus != "") {
 		put.ContentMD5 = md5Of(in.ETag)
 	}
-	out, err := c.to.PutObject(ctx, put, streaming, at(c.modified), expires(in.ExpiresString))
+	out, err := c.to.PutObject(ctx, put, streaming, at(c.modified), underID(c.version), expires(in.ExpiresString))
 	if err != nil {
 		return "", false, because(ctx, err)
 	}
@@ -268,7 +277,9 @@ func (c *copying) whole(ctx context.Context) (etag string, bySize bool, err erro
 	}
 	told := in.ChecksumType != types.ChecksumTypeComposite &&
 		(in.ChecksumCRC32 != nil || in.ChecksumCRC32C != nil || in.ChecksumCRC64NVME != nil || in.ChecksumSHA1 != nil || in.ChecksumSHA256 != nil)
-	if err := body.arrived(out.ETag); err != nil {
+	if err := body.arrived(out.ETag); err != nil && c.order != 0 {
+		return "", false, c.discard(ctx, *out.ETag, err)
+	} else if err != nil {
 		return "", false, err
 	}
 	if c.blind && told { // the client has verified it

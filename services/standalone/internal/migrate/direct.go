@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -90,7 +91,13 @@ func (c *copying) quick(ctx context.Context) (etag string, ok bool) {
 	} else if match != nil {
 		h.Set("If-Match", *match)
 	}
-	out, err := c.target.send(ctx, http.MethodPut, c.key, "", h, body)
+	query := ""
+	if c.order != 0 {
+		query = "?versionId=" + url.QueryEscape(c.id)
+		maps.Copy(h, keptID(c.version))
+		h.Set("Content-MD5", aws.ToString(md5Of(&c.etag)))
+	}
+	out, err := c.target.send(ctx, http.MethodPut, c.key, query, h, body)
 	if err != nil {
 		return "", false
 	}

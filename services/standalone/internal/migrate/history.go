@@ -13,6 +13,8 @@ type version struct {
 	modified time.Time
 	marker   bool
 	sealed   bool // its ETag does not follow from the content, though it looks so
+	// order is where the copy is to stand in the target, under the same id; 0: on top, under a new id.
+	order uint64
 }
 
 // history is an object with its versions, the oldest first.

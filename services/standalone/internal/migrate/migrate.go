@@ -30,6 +30,8 @@ type Options struct {
 	// KeyID is the access key that all runs use in the target, by which they know uploads
 	// that one before them began; empty for none.
 	KeyID string
+	// KeepIDs has versions keep their ids, if the target takes them. Only for Hangar.
+	KeepIDs bool
 	// Overwrite has the source win where the target has another object or setting.
 	Overwrite bool
 	// Delete removes from the target what the source does not have.
@@ -118,6 +120,7 @@ type migration struct {
 	source, target *direct
 	bucket         *string
 	versioned      bool
+	keepsIDs       bool                         // the target takes versions under their ids
 	locked         bool                         // versions of the source can be locked
 	thinned        bool                         // the target removes old versions
 	theirs, ours   types.BucketVersioningStatus // what the source says, and the target said before
@@ -298,13 +301,11 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 			return
 		}
 	}
+	if m.keepsIDs && m.objectByID(ctx, old, have) {
+		return
+	}
 	d := m.compare(ctx, old, have)
-	m.note(func(c *Copied) {
-		for _, v := range old.versions {
-			c.Objects++
-			c.Bytes += v.size
-		}
-	})
+	m.count(old)
 	for _, v := range old.versions[:len(old.versions)-len(d.missing)] {
 		m.tell(old.key, v, ResultSame, "")
 	}
@@ -326,6 +327,16 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 	for _, v := range d.extra {
 		m.tell(old.key, v, ResultExtra, "")
 	}
+}
+
+// count adds the versions of an object to those that the source has.
+func (m *migration) count(old history) {
+	m.note(func(c *Copied) {
+		for _, v := range old.versions {
+			c.Objects++
+			c.Bytes += v.size
+		}
+	})
 }
 
 // changed tells of an object that stays as it is in the target.
@@ -376,9 +387,8 @@ func (m *migration) write(ctx context.Context, old, have history, d difference) 
 // prune deletes versions for good that the source does not have. Both histories are read
 // again first: the listings may be old.
 func (m *migration) prune(ctx context.Context, key string) {
-	old, err := m.look(ctx, m.from, key)
-	have, err2 := m.look(ctx, m.to, key)
-	if err = errors.Join(err, err2); err != nil {
+	old, have, err := m.lookAgain(ctx, key)
+	if err != nil {
 		m.fail(key, version{}, err)
 		return
 	}
@@ -391,11 +401,7 @@ func (m *migration) prune(ctx context.Context, key string) {
 		return // it goes on to change: the next run looks again
 	}
 	for _, v := range d.extra {
-		if _, err := m.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: m.bucket, Key: &key, VersionId: &v.id}); err != nil {
-			m.fail(key, v, err)
-			continue
-		}
-		m.tell(key, v, ResultDeleted, "")
+		m.remove(ctx, key, v)
 	}
 }
 

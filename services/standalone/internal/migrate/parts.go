@@ -91,7 +91,7 @@ func (c *copying) inParts(ctx context.Context) (etag string, err error) {
 	}
 	in := &s3.CompleteMultipartUploadInput{Bucket: c.bucket, Key: &c.key, UploadId: upload, MultipartUpload: &types.CompletedMultipartUpload{Parts: done}}
 	in.IfNoneMatch, in.IfMatch = c.guard()
-	out, err := c.to.CompleteMultipartUpload(ctx, in, at(c.modified))
+	out, err := c.to.CompleteMultipartUpload(ctx, in, at(c.modified), underID(c.version))
 	if err != nil {
 		if s := status(err); s >= http.StatusBadRequest && s < http.StatusInternalServerError {
 			err = errors.Join(err, c.abort(ctx, upload))
@@ -142,7 +142,7 @@ func (c *copying) upload(ctx context.Context) (id *string, have map[int32]types.
 		ContentEncoding: c.head.ContentEncoding, ContentLanguage: c.head.ContentLanguage, WebsiteRedirectLocation: c.head.WebsiteRedirectLocation,
 	}
 	create.ObjectLockMode, create.ObjectLockRetainUntilDate, create.ObjectLockLegalHoldStatus = lock(c.head)
-	out, err := c.to.CreateMultipartUpload(ctx, create, expires(c.head.ExpiresString))
+	out, err := c.to.CreateMultipartUpload(ctx, create, underID(c.version), expires(c.head.ExpiresString))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go"
 
 	"hangar.example/hangar.git/services/standalone/internal/s3error"
 )
@@ -263,6 +264,11 @@ func (m *migration) prepare(ctx context.Context, from, to Store) error {
 			return err
 		}
 	}
+	if m.versioned && m.o.KeepIDs {
+		if m.keepsIDs, err = m.takesIDs(ctx); err != nil {
+			return errors.New("the target does not tell whether it keeps the ids of versions: " + s3error.Text(err))
+		}
+	}
 	m.carry(ctx, settings)
 	return nil
 }
@@ -324,6 +330,9 @@ func (m *migration) carry(ctx context.Context, all []setting) {
 // notSet reports whether a store says that there is nothing of the kind, or that it knows
 // nothing of the kind.
 func notSet(err error) bool {
+	if said, ok := errors.AsType[smithy.APIError](err); ok && said.ErrorCode() == "NoSuchObjectLockConfiguration" {
+		return true // which MinIO says with the status 400
+	}
 	s := status(err)
 	return s == http.StatusNotFound || s == http.StatusMethodNotAllowed || s == http.StatusNotImplemented
 }

@@ -1,0 +1,210 @@
+package migrate
+
+import (
+	"context"
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// Versions from MinIO and Hangar keep their ids: they are written as replication writes them
+// (docs/adr/0042). So an import and the source's own replication can run side by side, and
+// neither copies a version twice.
+
+// keptID are the headers by which a copy keeps the id and the place of v.
+func keptID(v version) http.Header {
+	h := http.Header{}
+	h.Set("X-Minio-Source-Replication-Request", "true")
+	h.Set("X-Hangar-Import", v.id)
+	h.Set("X-Hangar-Source-Order", strconv.FormatUint(v.order, 10))
+	if v.marker {
+		h.Set("X-Minio-Source-Deletemarker", "true")
+	}
+	return h
+}
+
+// underID has a request write the copy of v under the id of v, if v is to keep its id.
+func underID(v version) func(*s3.Options) {
+	add := func(ctx context.Context, in middleware.BuildInput, next middleware.BuildHandler) (middleware.BuildOutput, middleware.Metadata, error) {
+		if r, ok := in.Request.(*smithyhttp.Request); ok {
+			for name, values := range keptID(v) {
+				r.Header[name] = values
+			}
+			if query := r.URL.Query(); !query.Has("uploadId") {
+				query.Set("versionId", v.id)
+				r.URL.RawQuery = query.Encode()
+			}
+		}
+		return next.HandleBuild(ctx, in)
+	}
+	return func(o *s3.Options) {
+		if v.order != 0 {
+			o.APIOptions = append(slices.Clip(o.APIOptions), func(stack *middleware.Stack) error {
+				return stack.Build.Add(middleware.BuildMiddlewareFunc("UnderID", add), middleware.Before)
+			})
+		}
+	}
+}
+
+// takesIDs asks whether the target keeps ids, by removing a version that cannot exist. A cluster
+// in the middle of its upgrade refuses.
+func (m *migration) takesIDs(ctx context.Context) (bool, error) {
+	var none record.VersionName
+	_, _ = rand.Read(none.UUID[:]) // never fails on the platforms Go supports
+	_, err := again(ctx, func() (*s3.DeleteObjectOutput, error) {
+		return m.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: m.bucket, Key: new(none.String())}, underID(version{id: none.String(), order: 1}))
+	})
+	if err != nil && transient(err) {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// ordered returns the versions with the order that the target is to give them. Listings tell
+// times too roughly for that. False if the target could not keep the id of some version.
+func (h history) ordered(now time.Time) ([]version, bool) {
+	all, last := slices.Clone(h.versions), uint64(0)
+	for i := range all {
+		v := &all[i]
+		name, ok := record.ParseVersionName(v.id)
+		if v.order = name.Serial; v.order == 0 {
+			v.order = max(uint64(max(v.modified.UnixMicro(), 0)), last+1)
+		}
+		if !ok || v.modified.IsZero() || v.order < last || v.order > uint64(now.Add(24*time.Hour).UnixMicro()) {
+			return nil, false
+		}
+		last = v.order
+	}
+	return all, true
+}
+
+// differenceByID compares two histories by the ids of their versions. False if the ids cannot
+// be kept, or the target has copies under other ids from an earlier import.
+func (h history) differenceByID(have history, thinned bool, now time.Time) (d difference, ok bool) {
+	all, ok := h.ordered(now)
+	if !ok {
+		return d, false
+	}
+	left := map[string]version{}
+	for _, w := range have.versions {
+		left[w.id] = w
+	}
+	for _, v := range all {
+		w, there := left[v.id]
+		if there = there && (v.id != record.NullVersion || v.copiedAs(w)); !there {
+			d.missing = append(d.missing, v)
+			continue
+		}
+		if delete(left, v.id); thinned { // older versions that are not there were removed
+			d.missing = nil
+		}
+	}
+	copies := map[int64][]version{} // by the second in which they were written
+	for _, v := range d.missing {
+		copies[v.modified.Unix()] = append(copies[v.modified.Unix()], v)
+	}
+	for _, w := range have.versions {
+		if _, extra := left[w.id]; !extra {
+			continue
+		}
+		if slices.ContainsFunc(copies[w.modified.Unix()], func(v version) bool { return !v.marker && v.copiedAs(w) }) {
+			return d, false
+		}
+		d.extra = append(d.extra, w)
+	}
+	if n := len(d.extra); n > 0 && d.extra[n-1] == have.versions[len(have.versions)-1] {
+		top, newest := d.extra[n-1], all[len(all)-1]
+		name, _ := record.ParseVersionName(top.id)
+		d.changed = !newest.like(top) && max(name.Serial, uint64(top.modified.UnixMicro())) > newest.order
+	}
+	return d, true
+}
+
+// copiedAs reports whether w is a copy of v by content and time.
+func (v version) copiedAs(w version) bool {
+	v.sealed = true // whose ETag may differ
+	return v.like(w) && whole(v.modified).Equal(whole(w.modified))
+}
+
+// objectByID copies the versions of an object that the target lacks, under their ids. Each goes
+// where its time puts it, so newer writes in the target stay on top. False, with nothing done,
+// if the ids cannot be kept.
+func (m *migration) objectByID(ctx context.Context, old, have history) bool {
+	d, ok := old.differenceByID(have, m.thinned, time.Now())
+	if ok && len(d.extra) > 0 { // replication may have brought them since the source was listed
+		source, target, err := m.lookAgain(ctx, old.key)
+		if err != nil {
+			m.fail(old.key, old.versions[0], err)
+			return true
+		}
+		if len(source.versions) == 0 { // the next run takes it for an object that only the target has
+			return true
+		}
+		old = source
+		d, ok = old.differenceByID(target, m.thinned, time.Now())
+	}
+	if !ok {
+		return false
+	}
+	m.count(old)
+	complete, missing := true, d.missing
+	for _, v := range old.versions {
+		if len(missing) == 0 || missing[0].id != v.id {
+			m.tell(old.key, v, ResultSame, "")
+			continue
+		}
+		done, _ := m.one(ctx, old.key, missing[0], nil)
+		complete, missing = complete && done, missing[1:]
+	}
+	if complete {
+		m.settle(ctx, old, d)
+	}
+	return true
+}
+
+// settle looks after the versions that only the target has.
+func (m *migration) settle(ctx context.Context, old history, d difference) {
+	for i, w := range d.extra {
+		switch top := d.changed && i == len(d.extra)-1; {
+		case m.o.Delete && w.id == record.NullVersion: // which may name the source's version by now
+			defer m.prune(ctx, old.key)
+		case m.o.Delete:
+			m.remove(ctx, old.key, w)
+		case top && !m.o.Overwrite:
+			m.tell(old.key, w, ResultChanged, "")
+		case top: // a second copy, under a new id, goes on top
+			newest := old.versions[len(old.versions)-1]
+			newest.modified = w.modified.Add(time.Millisecond)
+			m.one(ctx, old.key, newest, nil)
+			fallthrough
+		default:
+			m.tell(old.key, w, ResultExtra, "")
+		}
+	}
+}
+
+// lookAgain reads both histories of an object, the target's first: a version that is replicated
+// in between must not seem to be the target's alone.
+func (m *migration) lookAgain(ctx context.Context, key string) (old, have history, err error) {
+	if have, err = m.look(ctx, m.to, key); err == nil {
+		old, err = m.look(ctx, m.from, key)
+	}
+	return old, have, err
+}
+
+// remove deletes a version of the target for good.
+func (m *migration) remove(ctx context.Context, key string, v version) {
+	if _, err := m.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: m.bucket, Key: &key, VersionId: &v.id}); err != nil {
+		m.fail(key, v, err)
+		return
+	}
+	m.tell(key, v, ResultDeleted, "")
+}

@@ -1,0 +1,62 @@
+package migrate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDifferenceByID(t *testing.T) {
+	start := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	// A word is a version: its id by a digit or n for null, its content, and the second it was written in.
+	read := func(text string) (h history) {
+		for word := range strings.FieldsSeq(text) {
+			v := version{id: "00000000-0000-4000-8000-00000000000" + word[:1], modified: start.Add(time.Duration(word[2]-'0') * time.Second)}
+			switch word[0] {
+			case 'n':
+				v.id = "null"
+			case 'x':
+				v.id = "3HL4kqtJlcpXroDTDmJ"
+			}
+			if v.marker = word[1] == '-'; !v.marker {
+				v.etag, v.size = strings.Repeat(word[1:2], 32), int64(word[1])
+			}
+			h.versions = append(h.versions, v)
+		}
+		return h
+	}
+	ids := func(all []version) (text string) {
+		for _, v := range all {
+			text += v.id[len(v.id)-1:]
+		}
+		return text
+	}
+	for _, c := range []struct {
+		source, target string
+		thinned        bool
+		want           string
+	}{
+		{"1a1 2b2 3-3", "", false, "missing 123, extra , changed false"},
+		{"1a1 2b2 3c3", "3c3", false, "missing 12, extra , changed false"}, // replication brought the newest first
+		{"1a1 2b2 3c3", "2b2", true, "missing 3, extra , changed false"},
+		{"1a1 2b2", "1a1 9d5", false, "missing 2, extra 9, changed true"},
+		{"1a1 2b6", "1a1 9d5", false, "missing 2, extra 9, changed false"},
+		{"1a1", "1a1 8d4 9a4", false, "missing , extra 89, changed false"}, // after --overwrite
+		{"na1 2b2", "na1", false, "missing 2, extra , changed false"},
+		{"na3", "nb1", false, "missing l, extra l, changed false"},
+		{"1a1 2b2", "8a1", false, "by content"}, // an earlier import gave new ids
+		{"na1 xb2", "", false, "by content"},
+	} {
+		got := "by content"
+		if d, ok := read(c.source).differenceByID(read(c.target), c.thinned, start); ok {
+			got = fmt.Sprintf("missing %s, extra %s, changed %v", ids(d.missing), ids(d.extra), d.changed)
+		}
+		if got != c.want {
+			t.Errorf("%q over %q: %s, want %s", c.source, c.target, got, c.want)
+		}
+	}
+	if all, _ := read("2a1 1b1").ordered(start); all[0].order >= all[1].order {
+		t.Errorf("versions of one instant lose their order: %+v", all)
+	}
+}
