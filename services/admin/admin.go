@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -44,6 +45,8 @@ type Config struct {
 	PublicS3        string `env:"HANGAR_CONSOLE_S3_URL" desc:"URL of S3 as browsers of console users reach it, such as https://s3.example.org; empty: the host of the console, on a gateway's port"`
 	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Programs that buckets may send events to, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject; separated by semicolons or lines. A token may follow the address after a space"`
 	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that keep a copy of buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
+
+	Seal keyservice.Config
 
 	ZoneLimits allowance.Limits `env:"HANGAR_ZONE_LIMITS" desc:"What background work may use of the lines of zones, such as: attic 5Mbit 01-06=40Mbit; office 50Mbit. It is set whenever the process starts, as hangar zone limit does"`
 
@@ -231,6 +234,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("control state", s.guard)
 		g.Go("places", s.keepPlaces)
 		g.Go("feature level", s.keepLevel)
+		g.Go("keyring", s.ops.Seals().Run)
 		if s.notify != nil {
 			g.Go("events", s.notify.Run)
 			g.Defer("targets of events", func(context.Context) error { s.notify.Close(); return nil })

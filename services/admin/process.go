@@ -98,6 +98,9 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if c.Process.NATS.CA != "" {
 			p.Telemetry.Registry.MustRegister(certificate.PeerExpiry("HANGAR_NATS_URL", p.Conn.NATS().TLSConnectionState))
 		}
+		if id.Node.Seals, err = process.Unlock(ctx, g, p.Mirror, c.Admin.Seal, p.Telemetry.Logger); err != nil {
+			return err
+		}
 		open, cancel := context.WithTimeout(ctx, openTimeout)
 		defer cancel()
 		rings := process.Rings{Mirror: p.Mirror}

@@ -40,6 +40,9 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 		if err != nil {
 			return err
 		}
+		if id.Node.Seals, err = process.Unlock(ctx, g, p.Mirror, c.Gateway.Seal, p.Telemetry.Logger); err != nil {
+			return err
+		}
 		if err := p.AwaitControl(ctx); err != nil {
 			return err
 		}
@@ -80,7 +83,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 		if a := gw.K2VAddr(); a != nil {
 			id.Node.K2VAddr = reachable(a, id.Node.Hostname)
 		}
-		id.Node.Seals = gw.Seals()
+		id.Sealing = gw.SealBacklog(g, id.Node.ID)
 		id.Await = func(ctx context.Context, rev control.Revision) error { return gw.Await(ctx, p.Mirror, rev) }
 		id.Traffic = gw.Traffic
 		if err := p.Announce(g, id); err != nil {

@@ -1,45 +1,67 @@
 package gateway
 
 import (
-	"fmt"
+	"slices"
 
-	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/gateway/internal/backlog"
+	"hangar.example/hangar.git/services/gateway/internal/items"
+	"hangar.example/hangar.git/services/gateway/internal/s3"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
-// ringOf reads the keys that an operator gave.
-func ringOf(text string) (*seal.Ring, error) {
-	keys, err := sealkey.Parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("HANGAR_SEAL_KEY: %w", err)
-	}
-	return seal.NewRing(keys)
-}
+// keys are the keys that the process has now.
+func (g *Gateway) keys() *sealkey.Ring { return g.deps.View().Seals() }
 
-// Seals are the ids of the keys that this gateway encrypts with.
-func (g *Gateway) Seals() []string {
-	if g.seals == nil {
-		return nil
-	}
-	return []string{sealkey.ID(g.seals.First()).String()}
-}
-
-// unsealed is why new objects are not sealed by a gateway that has the keys: some process
-// would take ciphertext for content.
+// unsealed is why new objects are not sealed: there is no key, or some process would take
+// ciphertext for content.
 func (g *Gateway) unsealed() error {
+	if !g.keys().Seals() {
+		return s3.ErrKeyless
+	}
 	return g.deps.View().Cluster.Require(feature.Seals, "Encryption with a key of Hangar (SSE-S3)")
 }
 
 // sealing reports whether every process can tell sealed objects from others.
 func (g *Gateway) sealing() bool { return g.deps.View().Cluster.Level >= feature.Seals }
 
-// missingKeys warns of keys that objects are encrypted with and this gateway does not have.
+// missingKeys warns of keys that something is encrypted with and this gateway does not have.
 func (g *Gateway) missingKeys() (warnings []string) {
-	for _, id := range g.deps.View().Cluster.Seals {
-		if !g.seals.Has(id) {
-			warnings = append(warnings, fmt.Sprintf("key %s is missing, and what is encrypted with it cannot be read: add it to HANGAR_SEAL_KEY", id))
+	v := g.deps.View()
+	ring := v.Seals()
+	var needed []sealkey.ID
+	for _, text := range v.Cluster.Seals {
+		if id := new(sealkey.ID); id.UnmarshalText([]byte(text)) == nil {
+			needed = append(needed, *id)
+		}
+	}
+	for _, e := range ring.Stored().Keys {
+		needed = append(needed, e.ID)
+	}
+	for _, id := range append(needed, ring.Given()...) {
+		if ring.Has(id) {
+			continue
+		}
+		if w := ring.Missing(id) + ". What the key encrypted stays, and cannot be read here"; !slices.Contains(warnings, w) {
+			warnings = append(warnings, w)
 		}
 	}
 	return warnings
+}
+
+// SealBacklog has the gateway seal what was stored in plain, whenever the control state gives that
+// order to the node self. The gateway must be ready.
+func (g *Gateway) SealBacklog(group *lifecycle.Group, self object.NodeID) (progress func() *nodeapi.Sealing) {
+	values := g.items.Load()
+	if values == nil { // this gateway serves no K2V, and others may
+		values = items.New(g.deps.Rows, nil, items.Config{MayWrite: g.mayWrite, Seals: g.seals})
+	}
+	w := backlog.New(backlog.Options{
+		Self: self, View: g.deps.View, Rows: g.deps.Rows, Objects: g.store.Load(), Items: values, Log: g.deps.Telemetry.Logger,
+	})
+	group.Go("sealing of old data", w.Run)
+	return w.Progress
 }

@@ -58,6 +58,9 @@ func (s *server) services(ctx context.Context, before datadir.Access) (admin.Boo
 		return made, err
 	}
 	s.metrics.Follow(s.mirror)
+	if s.seals, err = process.Unlock(ctx, s.g, s.mirror, s.c.Gateway.Seal, s.t.Logger); err != nil {
+		return made, err
+	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
 	clock := register.NewClock(register.NewNode(), s.now)
 	rings := process.Rings{Mirror: s.mirror}
@@ -94,7 +97,7 @@ func (s *server) services(ctx context.Context, before datadir.Access) (admin.Boo
 		return made, err
 	}
 	id := identity("admin", s.c, n.admin, "")
-	id.Node.AdminAddr, id.Node.Targets = s.c.Admin.Addr, adm.Targets()
+	id.Node.AdminAddr, id.Node.Targets, id.Node.Seals = s.c.Admin.Addr, adm.Targets(), s.seals
 	if err := s.register(n.admin, id); err != nil {
 		return made, err
 	}
@@ -213,7 +216,7 @@ func (s *server) gateway(n conns, rows metaapi.ItemRows, content blockapi.Store,
 		id.Node.K2VAddr = a.String()
 		s.c.Gateway.K2VAddr = bound(s.c.Gateway.K2VAddr, a)
 	}
-	id.Node.Seals = gw.Seals()
+	id.Node.Seals, id.Sealing = s.seals, gw.SealBacklog(s.g, id.Node.ID)
 	id.Await = func(ctx context.Context, rev control.Revision) error { return gw.Await(ctx, s.mirror, rev) }
 	id.Traffic = gw.Traffic
 	return s.register(n.gateway, id)

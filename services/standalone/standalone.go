@@ -210,6 +210,7 @@ func (c *Config) recall() (datadir.Access, error) {
 
 // server is what start builds up.
 type server struct {
+	seals   []string // the ids of its root keys
 	c       Config
 	g       *lifecycle.Group
 	t       *telemetry.Instance
@@ -351,6 +352,9 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 	}
 	if made.Key != nil {
 		a.AccessKey, a.SecretKey = made.Key.ID, made.Key.Secret
+	}
+	if control.Unopened(a.SecretKey) { // the root key is missing: the file keeps what it has
+		a.AccessKey, a.SecretKey = before.AccessKey, before.SecretKey
 	}
 	return a, datadir.WriteAccess(s.c.Dir, a)
 }

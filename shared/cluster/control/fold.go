@@ -44,12 +44,14 @@ type state struct {
 	lease   *Lease
 	ages    *Ages
 	lines   *Lines
+	backlog *Backlog
+	keyring *keyring // never nil
 	markers Markers
 	hadKeys bool // see View.HadKeys
 }
 
 func newState(log *slog.Logger) *state {
-	return &state{log: log, records: newRecords(), links: newLinks()}
+	return &state{log: log, records: newRecords(), links: newLinks(), keyring: new(keyring)}
 }
 
 // clone returns a state of its own that begins as s is.
@@ -215,6 +217,14 @@ func (s *state) fold(key string, value []byte, marker bool) (err error) {
 		s.ages, err = decodeUnless[Ages](marker, value)
 	case keyLines:
 		s.lines, err = decodeUnless[Lines](marker, value)
+	case keyBacklog:
+		s.backlog, err = decodeUnless[Backlog](marker, value)
+	case keyKeyring:
+		k, err := decodeUnless[keyringRecord](marker, value)
+		if err == nil { // a keyring that cannot be read is no leave to store in plain
+			s.keyring = &keyring{stored: valueOf(k).Keyring}
+		}
+		return err
 	case keyMarkers:
 		k, err := decodeUnless[Markers](marker, value)
 		s.markers = valueOf(k)
@@ -242,7 +252,7 @@ func (s *state) snapshot(old *View) *View {
 		Revision: s.revision, Access: s.access, Cluster: s.cluster, Layout: s.layout, Staged: s.staged,
 		History: s.history, Lease: s.lease, Ages: s.ages, Lines: s.lines, HadKeys: s.hadKeys,
 		records: s.records.Clone(), links: s.links.Clone(), keys: old.keys, buckets: old.buckets, aliases: old.aliases,
-		long: new(sync.Map),
+		long: new(sync.Map), Backlog: s.backlog, keyring: s.keyring, roots: old.roots,
 	}
 	s.changed = nil
 	return v

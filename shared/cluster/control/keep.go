@@ -40,6 +40,7 @@ type shelf struct {
 	// What is in file, zero for nothing.
 	cluster  string
 	revision Revision
+	washes   int // see sealkey.Keyring
 	// written is how large the file was when it was last written anew, size how large it
 	// is; 0: unknown.
 	written, size int64
@@ -65,7 +66,7 @@ func (s *shelf) recall(known *Copy) (*Copy, error) {
 	}
 	switch {
 	case err == nil:
-		s.cluster, s.revision = c.Cluster, c.Revision
+		s.cluster, s.revision, s.washes = c.Cluster, c.Revision, c.state.keyring.stored.Washes
 		if info, err := os.Stat(s.file); err == nil && c.whole && c.state.complete > 0 {
 			s.written, s.size = info.Size(), info.Size()
 		}
@@ -95,7 +96,14 @@ func (s *shelf) put(v *View, changed []string, all bool) error {
 		return fault.New(fault.Conflict, "%s is of cluster %s at revision %d: it is not replaced by a copy of cluster %q at revision %d",
 			s.file, s.cluster, s.revision, v.Cluster.ID, v.Revision)
 	}
-	aside, err := s.setAside(v.Revision)
+	var aside bool
+	var err error
+	washes := v.Seals().Stored().Washes
+	if washes > s.washes {
+		all, err = true, s.wash()
+	} else {
+		aside, err = s.setAside(v.Revision)
+	}
 	if err != nil {
 		return fault.Wrap(fault.Denied, err, "keep an older copy of the control state")
 	}
@@ -111,7 +119,7 @@ func (s *shelf) put(v *View, changed []string, all bool) error {
 		return fault.Wrap(fault.Internal, err, "export changes of the control state")
 	}
 	s.size = was + n
-	s.cluster, s.revision = v.Cluster.ID, v.Revision
+	s.cluster, s.revision, s.washes = v.Cluster.ID, v.Revision, washes
 	return nil
 }
 

@@ -112,7 +112,7 @@ func validKey(k *Key) error {
 	if err := ValidOwnerID(k.ID); err != nil {
 		return err
 	}
-	if err := ValidSecret(k.Secret); err != nil {
+	if err := ValidSecret(k.Secret); err != nil && !Unopened(k.Secret) {
 		return err
 	}
 	return validLabel("a key's name", k.Name)

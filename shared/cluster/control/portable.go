@@ -14,7 +14,7 @@ import (
 )
 
 // Record is a record of the control state as it is stored. Those of keys hold
-// their secrets.
+// their secrets, which are sealed if the cluster has a keyring.
 type Record struct {
 	Key   string          `json:"key"`
 	Value json.RawMessage `json:"value"`
@@ -22,9 +22,9 @@ type Record struct {
 
 // portable are the kinds of records that mean the same in every cluster, in the
 // order in which Adopt writes them: what names something comes after it.
-var portable = []string{"token", "policy", "key", "group", "bucket", "alias"}
+var portable = []string{keyKeyring, "token", "policy", "key", "group", "bucket", "alias"}
 
-// Portable returns the records of buckets, their names, keys, policies, groups and admin tokens:
+// Portable returns the records of buckets, their names, keys, policies, groups, admin tokens and the keyring:
 // what a cluster of other nodes can take over with Adopt.
 func (m *Mirror) Portable() ([]Record, error) {
 	v := m.View()
@@ -59,7 +59,7 @@ type Kept struct {
 }
 
 // incidental are fields of records that say how one came about, not what is set in it.
-var incidental = []string{"created", "state", "stateSince", "guarded"}
+var incidental = []string{"created", "state", "stateSince", "guarded", "ruleTags"}
 
 // differing names the fields of two records that do not have the same value.
 func differing(a, b json.RawMessage) (fields []string, err error) {
@@ -96,6 +96,15 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 		}
 	}
 	for _, r := range records {
+		if r.Key == keyKeyring { // it comes first, and opens the secrets of the others
+			if out.Revision, err = s.adoptKeyring(ctx, r); err != nil {
+				return out, err
+			}
+			continue
+		}
+		if r.Value, err = s.resealed(ctx, r); err != nil {
+			return out, err
+		}
 		now, err := s.read(ctx, r.Key)
 		switch {
 		case err != nil:

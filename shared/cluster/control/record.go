@@ -74,10 +74,14 @@ func encodeRecord(v any) ([]byte, error) {
 
 // formatOf is the feature level that is needed to read a record of v.
 func formatOf(v any) feature.Level {
-	if l, ok := v.(leveled); ok {
-		return max(feature.Released, l.readableFrom())
+	level := feature.Released
+	if hasSealed(v) {
+		level = feature.Replicas // others would take the ciphertext for the secret
 	}
-	return feature.Released
+	if l, ok := v.(leveled); ok {
+		return max(level, l.readableFrom())
+	}
+	return level
 }
 
 // levelOf is the feature level that a stored record needs, 0 for what is none.

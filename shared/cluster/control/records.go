@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/google/btree"
+
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
 // A process holds all records of the control state, most of which it never looks at.
@@ -144,20 +146,22 @@ type memory[T any] struct {
 
 type readRecord[T any] struct {
 	of    stored
+	ring  *sealkey.Ring // that opened its secrets
 	value *T
 }
 
 // read reads a record, of which apply has seen that it can be read. What it returns is
 // shared.
-func (m *memory[T]) read(s stored) *T {
+func (m *memory[T]) read(s stored, ring *sealkey.Ring) *T {
 	slot := &m.slots[maphash.String(seed, s.key())%remembered]
-	if r := slot.Load(); r != nil && r.of == s {
+	if r := slot.Load(); r != nil && r.of == s && r.ring == ring {
 		return r.value
 	}
 	v, err := decodeRecord[T](s.value())
 	if err != nil {
 		return nil
 	}
-	slot.Store(&readRecord[T]{s, v})
+	openSecrets(ring, s.key(), v)
+	slot.Store(&readRecord[T]{s, ring, v})
 	return v
 }

@@ -294,11 +294,19 @@ func loadEntry[T any](ctx context.Context, s *Store, key string) (*T, entry, err
 		return nil, e, err
 	}
 	v, err := decodeRecord[T](e.value)
+	if err == nil {
+		openSecrets(s.seals(), key, v)
+	}
 	return v, e, err
 }
 
 // put writes v as what follows revision expect, whatever was there: see rewrite.
 func (s *Store) put(ctx context.Context, key string, v any, expect Revision) (Revision, error) {
+	undo, err := s.sealSecrets(ctx, key, v)
+	if err != nil {
+		return 0, err
+	}
+	defer undo()
 	b, err := encodeRecord(v)
 	if err != nil {
 		return 0, err
@@ -311,6 +319,11 @@ func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (R
 	if e.marker {
 		return s.put(ctx, key, v, e.rev)
 	}
+	undo, err := s.sealSecrets(ctx, key, v)
+	if err != nil {
+		return 0, err
+	}
+	defer undo()
 	b, err := rewriteRecord(e.value, v)
 	if err != nil {
 		return 0, err

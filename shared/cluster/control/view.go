@@ -1,6 +1,7 @@
 package control
 
 import (
+	"sync/atomic"
 	"iter"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"sync"
 
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
 // View is an immutable picture of the control state at one revision. All its
@@ -20,16 +22,19 @@ type View struct {
 	Access Revision
 	// Cluster is zero before the cluster was created.
 	Cluster Cluster
-	// Layout, Staged, History, Lease, Ages and Lines are nil when there is none.
+	// Layout, Staged, History, Lease, Ages, Lines and Backlog are nil when there is none.
 	Layout  *Layout
 	Staged  *StagedLayout
 	History *History
 	Lease   *Lease
 	Ages    *Ages
 	Lines   *Lines
+	Backlog *Backlog
 	// HadKeys says that there are access keys, or were and have been deleted.
 	HadKeys bool
 
+	keyring *keyring
+	roots   *atomic.Pointer[[]sealkey.Line] // see Mirror.Unlock; shared by all views of a mirror
 	records *records
 	links   *links
 	keys    *memory[Key]
@@ -49,7 +54,10 @@ type Named struct {
 
 // emptyView is what a mirror shows before it heard anything.
 func emptyView() *View {
-	return &View{keys: new(memory[Key]), buckets: new(memory[Bucket]), aliases: new(memory[Alias])}
+	return &View{
+		keyring: new(keyring), roots: new(atomic.Pointer[[]sealkey.Line]),
+		keys: new(memory[Key]), buckets: new(memory[Bucket]), aliases: new(memory[Alias]),
+	}
 }
 
 // Copies is how many copies there are of everything, or are to be once a change under way
@@ -67,7 +75,7 @@ func (v *View) AsOf() (revision, access Revision) { return v.Revision, v.Access 
 // Key returns an access key, nil when there is none.
 func (v *View) Key(id string) *Key {
 	if s, ok := get(v.records, prefixKey, id); ok && s.there() {
-		return v.keys.read(s)
+		return v.keys.read(s, v.Seals())
 	}
 	return nil
 }
@@ -81,7 +89,7 @@ func (v *View) has(id object.BucketID) bool {
 // Bucket returns a bucket by id, nil when there is none.
 func (v *View) Bucket(id object.BucketID) *Bucket {
 	if s, ok := get(v.records, keyOfBucket(id)); ok && s.there() {
-		return v.buckets.read(s)
+		return v.buckets.read(s, v.Seals())
 	}
 	return nil
 }
@@ -89,7 +97,7 @@ func (v *View) Bucket(id object.BucketID) *Bucket {
 // Alias returns the bucket with a global alias, nil when there is none.
 func (v *View) Alias(name string) *Bucket {
 	if s, ok := get(v.records, prefixName, name); ok && s.there() {
-		if a := v.aliases.read(s); a != nil {
+		if a := v.aliases.read(s, v.Seals()); a != nil {
 			return v.Bucket(a.Bucket)
 		}
 	}
@@ -121,6 +129,7 @@ func all[T any](v *View, prefix string, which func(stored) bool) (out []*T) {
 			continue
 		}
 		if x, err := decodeRecord[T](s.value()); err == nil {
+			openSecrets(v.Seals(), s.key(), x)
 			out = append(out, x)
 		}
 	}
@@ -191,7 +200,7 @@ func (v *View) Beginning(pattern string) iter.Seq[*Bucket] {
 			if !s.there() {
 				continue
 			}
-			if b := v.buckets.read(s); b != nil && strings.HasPrefix(b.ID.Long(), pattern) && !yield(b) {
+			if b := v.buckets.read(s, v.Seals()); b != nil && strings.HasPrefix(b.ID.Long(), pattern) && !yield(b) {
 				return
 			}
 		}

@@ -67,7 +67,7 @@ type Node struct {
 	S3Addr    string `json:"s3Addr,omitempty"`
 	K2VAddr   string `json:"k2vAddr,omitempty"`
 	AdminAddr string `json:"adminAddr,omitempty"`
-	// Seals are the ids of the keys that a gateway encrypts objects with.
+	// Seals are the ids of the root keys of a gateway or admin process; the first encrypts.
 	Seals []string `json:"seals,omitempty"`
 	// Targets are those that the node can send events to: see setting.Target.
 	Targets []string `json:"targets,omitempty"`
@@ -98,6 +98,8 @@ type Status struct {
 	Ways []rpc.Way `json:"ways,omitempty"`
 	// Traffic is what a gateway has served since it started; nil: it does not say.
 	Traffic *Traffic `json:"traffic,omitempty"`
+	// Sealing is how far a gateway has sealed what was stored in plain; nil: it never began.
+	Sealing *Sealing `json:"sealing,omitempty"`
 }
 
 // Traffic counts requests that have ended.

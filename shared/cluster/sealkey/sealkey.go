@@ -1,5 +1,6 @@
-// Package sealkey is the keys that gateways seal objects with, as operators keep them: in
-// files, in variables and on paper.
+// Package sealkey is the keys that seal objects and secrets. Operators keep root keys: in files,
+// in variables, on paper, or wrapped by a key service. All other keys are in the Keyring, which
+// the control state holds and root keys open. docs/format/encryption.md says what is stored.
 package sealkey
 
 import (
@@ -11,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -24,10 +26,34 @@ type ID [4]byte
 
 func (id ID) String() string { return hex.EncodeToString(id[:]) }
 
+// IsZero reports whether the id names no key.
+func (id ID) IsZero() bool { return id == ID{} }
+
+// MarshalText implements encoding.TextMarshaler.
+func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (id *ID) UnmarshalText(text []byte) error {
+	b, err := hex.DecodeString(string(text))
+	if err != nil || len(b) != len(id) {
+		return fmt.Errorf("the id of a key has %d hex digits", 2*len(id))
+	}
+	*id = ID(b)
+	return nil
+}
+
 // New makes a key.
 func New() (k Key) {
 	rand.Read(k.secret[:]) // never fails
 	return k
+}
+
+// FromSecret undoes Key.Secret.
+func FromSecret(secret []byte) (Key, error) {
+	if len(secret) != secretBytes {
+		return Key{}, fmt.Errorf("a key has %d bytes, not %d", secretBytes, len(secret))
+	}
+	return Key{[secretBytes]byte(secret)}, nil
 }
 
 // Secret is what is derived from the key.
@@ -68,30 +94,71 @@ func (k Key) Text() string {
 // look like.
 var read = strings.NewReplacer("-", "", " ", "", "\t", "", "\r", "", "0", "O", "1", "I", "8", "B")
 
+// Line is a root key as a file has it: the key itself, or what a key service made of the key.
+type Line struct {
+	ID ID
+	// Key is nil where Wrapped is set.
+	Key     *Key
+	Wrapped *Wrapped
+}
+
+// Wrapped is a root key that a key service has encrypted.
+type Wrapped struct {
+	// Service is Vault or KES, Name what the service calls its own key.
+	Service, Name string
+	Ciphertext    string
+}
+
+// The key services.
+const (
+	Vault = "vault"
+	KES   = "kes"
+)
+
+// Text writes the line.
+func (l Line) Text() string {
+	if w := l.Wrapped; w != nil {
+		return strings.Join([]string{w.Service, w.Name, l.ID.String(), w.Ciphertext}, ":")
+	}
+	return l.Key.Text()
+}
+
 // Parse reads keys, one on each line or behind each comma. Lines that begin with # are for
 // people. Errors repeat nothing of a key.
-func Parse(text string) (keys []Key, err error) {
-	for i, line := range strings.Split(text, "\n") {
-		if strings.HasPrefix(strings.TrimSpace(line), "#") {
+func Parse(text string) (lines []Line, err error) {
+	for i, row := range strings.Split(text, "\n") {
+		if strings.HasPrefix(strings.TrimSpace(row), "#") {
 			continue
 		}
-		for one := range strings.SplitSeq(line, ",") {
-			if one = strings.ToUpper(read.Replace(one)); one == "" {
+		for one := range strings.SplitSeq(row, ",") {
+			if read.Replace(one) == "" {
 				continue
 			}
-			k, err := parse(one)
+			l, err := parseLine(strings.TrimSpace(one))
 			if err != nil {
 				return nil, fmt.Errorf("line %d: %w", i+1, err)
 			}
-			for _, other := range keys {
-				if other.ID() == k.ID() {
-					return nil, fmt.Errorf("line %d: key %s is there twice", i+1, k.ID())
-				}
+			if slices.ContainsFunc(lines, func(other Line) bool { return other.ID == l.ID }) {
+				return nil, fmt.Errorf("line %d: key %s is there twice", i+1, l.ID)
 			}
-			keys = append(keys, k)
+			lines = append(lines, l)
 		}
 	}
-	return keys, nil
+	return lines, nil
+}
+
+func parseLine(text string) (l Line, err error) {
+	fields := strings.SplitN(text, ":", 4)
+	if fields[0] != Vault && fields[0] != KES {
+		k, err := parse(strings.ToUpper(read.Replace(text)))
+		return Line{ID: k.ID(), Key: &k}, err
+	}
+	if len(fields) < 4 || fields[1] == "" || fields[3] == "" {
+		return l, fmt.Errorf("a key of a key service is written %s:NAME:ID:CIPHERTEXT", fields[0])
+	}
+	l.Wrapped = &Wrapped{Service: fields[0], Name: fields[1], Ciphertext: fields[3]}
+	err = l.ID.UnmarshalText([]byte(fields[2]))
+	return l, err
 }
 
 func parse(one string) (k Key, err error) {

@@ -6,6 +6,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/causal"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // ItemInlineBytes is the most that the values of a K2V item may have together to
@@ -20,10 +21,11 @@ const (
 	maxItemBytes = 8 << 20
 )
 
-// How the values of an item lie: in the head, after the vector, or in the body.
+// How the values of an item lie: in the head, after the vector; in the body; or sealed in the body.
 const (
 	valuesInHead = 0
 	valuesInBody = 1
+	valuesSealed = 2
 )
 
 // tombstone is the stored length of a deletion; values have theirs plus one.
@@ -46,7 +48,13 @@ func CountItem(s causal.Set) (c metaapi.ItemCounters) {
 }
 
 // EncodeItem makes the row of a K2V item. It may have the memory of a value.
-func EncodeItem(s causal.Set) *metaapi.Value {
+func EncodeItem(s causal.Set) *metaapi.Value { return encodeItem(s, false) }
+
+// EncodeItemToSeal is EncodeItem for who seals the values: they are the body, which the caller
+// replaces. An item without a byte of values has no body, and nothing to seal.
+func EncodeItemToSeal(s causal.Set) *metaapi.Value { return encodeItem(s, true) }
+
+func encodeItem(s causal.Set, sealed bool) *metaapi.Value {
 	c := CountItem(s)
 	v := &metaapi.Value{Count: c.Entries, Bytes: c.Bytes}
 	total := 0
@@ -56,10 +64,13 @@ func EncodeItem(s causal.Set) *metaapi.Value {
 		}
 	}
 	v.Head = AppendItemCounters(make([]byte, 0, 64+min(total, ItemInlineBytes)), c)
-	inline := total <= ItemInlineBytes
-	if inline {
+	inline := total == 0 || total <= ItemInlineBytes && !sealed
+	switch {
+	case inline:
 		v.Head = append(v.Head, valuesInHead)
-	} else {
+	case sealed:
+		v.Head = append(v.Head, valuesSealed)
+	default:
 		v.Head = append(v.Head, valuesInBody)
 	}
 	v.Head = binary.AppendUvarint(v.Head, uint64(len(s)))
@@ -104,11 +115,16 @@ type ItemHead struct {
 	// Whole: Set holds the values. Otherwise they lie in the body, and Set says
 	// only when they were written and which are deletions.
 	Whole bool
+	// Sealed: the body has to be opened before AddBody reads the values.
+	Sealed bool
 	Set   causal.Set
 
 	lengths []int // of the values that are none deletions, in order
 	total   int
 }
+
+// Exposed reports whether the row has values in plain.
+func (h *ItemHead) Exposed() bool { return !h.Sealed && h.total > 0 }
 
 // DecodeItemHead reads the head of an item's row. Values are pieces of it.
 func DecodeItemHead(head []byte) (h ItemHead, err error) {
@@ -121,6 +137,8 @@ func DecodeItemHead(head []byte) (h ItemHead, err error) {
 	case valuesInHead:
 		h.Whole = true
 	case valuesInBody:
+	case valuesSealed:
+		h.Sealed = true
 	default:
 		d.fail("unknown form %d", form)
 	}
@@ -194,7 +212,7 @@ func (h *ItemHead) fill(b []byte) {
 }
 
 // DecodeItem reads the row of an item; nil is one that nobody wrote. Values are
-// pieces of the row.
+// pieces of the row. Errors: Corrupt; Invalid, the values are sealed.
 func DecodeItem(v *metaapi.Value) (causal.Set, error) {
 	if v == nil {
 		return nil, nil
@@ -202,6 +220,9 @@ func DecodeItem(v *metaapi.Value) (causal.Set, error) {
 	h, err := DecodeItemHead(v.Head)
 	if err != nil {
 		return nil, err
+	}
+	if h.Sealed {
+		return nil, fault.New(fault.Invalid, "the values of the item are sealed")
 	}
 	return h.Set, h.AddBody(v.Body)
 }

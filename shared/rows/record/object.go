@@ -183,6 +183,8 @@ type Metadata struct {
 	// Seal is set if a gateway sealed the content: the key of the content and the rest of
 	// the metadata, encrypted by the master key whose SealID it begins with.
 	Seal string
+	// KeyName is that of the named key that seals the content. It is not stored: the id in Seal tells.
+	KeyName string
 }
 
 // fields are the system fields with their stored numbers, which are their

@@ -104,6 +104,8 @@ type Identity struct {
 	Warnings func() []string
 	// Traffic is what a gateway has served; nil: it does not say.
 	Traffic func() nodeapi.Traffic
+	// Sealing is how far a gateway has sealed old data; nil: it does not say.
+	Sealing func() *nodeapi.Sealing
 	// Buffers is where memory for blocks on their way comes from: see rpc.Options.
 	Buffers rpc.Buffers
 }
@@ -353,6 +355,9 @@ func (id Identity) status() (s nodeapi.Status) {
 	}
 	if id.Warnings != nil {
 		s.Warnings = id.Warnings()
+	}
+	if id.Sealing != nil {
+		s.Sealing = id.Sealing()
 	}
 	if id.Traffic != nil {
 		s.Traffic = new(id.Traffic())

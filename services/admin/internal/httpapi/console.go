@@ -170,7 +170,7 @@ func (s *Server) secretOf(session console.Session) string {
 		return hex.EncodeToString(s.adminToken[:])
 	case console.ByToken:
 		if t := v.Token(session.ID); t != nil && !t.Expired(now) {
-			return hex.EncodeToString(t.Hash[:])
+			return v.SessionSecret(t)
 		}
 	case console.ByKey:
 		if k := v.Key(session.ID); k != nil && !k.Expired(now) {

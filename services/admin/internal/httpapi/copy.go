@@ -73,6 +73,7 @@ func importRows(c call, in adminapi.RowsImport) (out adminapi.ImportedRows, err 
 	for i, r := range in.Rows {
 		rows[i] = ops.NamedRow{Name: rowKey(r.RowName), Value: metaapi.Value{Head: r.Head, Body: r.Body, Count: r.Count, Bytes: r.Bytes}}
 	}
+	defer c.s.ops.Seals().Imported()
 	out.Outcomes, err = c.s.ops.RestoreRows(c.ctx, rows, in.Overwrite)
 	return out, err
 }

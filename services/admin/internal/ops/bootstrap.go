@@ -159,6 +159,9 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 	if out.Key, err = o.store.Key(ctx, in.AccessKey); err != nil {
 		return err
 	}
+	if o.lacksKey(out.Key) {
+		return nil // the start goes on, and names the key that is missing
+	}
 	if out.Key.Secret != in.SecretKey && !out.Key.Renewed.IsZero() {
 		o.log.WarnContext(ctx, "the configured secret of the default access key is not its newest: the key was renewed since", "key", in.AccessKey)
 	} else if out.Key.Secret != in.SecretKey {

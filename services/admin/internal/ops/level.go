@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
 // Laggards are the processes that do not know a feature level: those that are up, and
@@ -67,11 +68,14 @@ func (o *Ops) RaiseLevel(ctx context.Context) error {
 func (o *Ops) KeepSeals(ctx context.Context) error {
 	known := o.View().Cluster
 	var ids []string
+	ring := o.View().Seals()
 	for _, n := range o.fleet.Nodes() {
-		for _, id := range n.Seals {
-			if !slices.Contains(known.Seals, id) {
-				ids = append(ids, id)
-			}
+		if n.Service != "gateway" || len(n.Seals) == 0 || slices.Contains(known.Seals, n.Seals[0]) {
+			continue
+		}
+		// With a keyring, a gateway seals with no key that the keyring lacks.
+		if !ring.Begun() || slices.ContainsFunc(ring.Roots(), func(id sealkey.ID) bool { return id.String() == n.Seals[0] }) {
+			ids = append(ids, n.Seals[0])
 		}
 	}
 	if len(ids) == 0 || known.Level < feature.Seals {

@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/notify"
+	"hangar.example/hangar.git/services/admin/internal/seals"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -81,8 +82,10 @@ type Node struct {
 	Targets []string
 	// Warnings are what needs the operator's care although the node works.
 	Warnings []string
-	// Seals are the ids of the keys that a gateway encrypts objects with.
+	// Seals are the ids of the root keys of a gateway or admin process; the first encrypts.
 	Seals []string
+	// Sealing is how far a gateway has sealed what was stored in plain; nil: it never began.
+	Sealing *nodeapi.Sealing
 	// Directories are those of a node that may keep data in several.
 	Directories []nodeapi.Directory
 	// Ways are how blocks travel from it to the nodes that keep them.
@@ -174,6 +177,7 @@ type Ops struct {
 	log      *slog.Logger
 	compute  func(layout.Input) (layout.Assignment, error)
 
+	seals  *seals.Keeper
 	sweeps work.Results
 	tidy   tidying
 	// late counts changes that were not applied everywhere in time.
@@ -202,6 +206,7 @@ func New(o Options) *Ops {
 	if ops.log == nil {
 		ops.log = slog.Default()
 	}
+	ops.seals = seals.New(seals.Options{Store: o.Store, Mirror: o.Mirror, Fleet: keyHolders{ops.fleet}, Self: o.Self, Now: ops.now, Log: ops.log})
 	return ops
 }
 

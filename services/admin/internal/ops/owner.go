@@ -32,7 +32,7 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *control.Key, err error) {
 		k, _, err = o.store.CreateOwner(ctx, v, control.Key{ID: in.ID, Secret: in.Secret, Name: "owner", AllowCreateBucket: true, Created: o.now().UTC(), Account: &control.Account{Owner: true}})
 	} else {
 		k, _, err = o.store.UpdateKey(ctx, in.ID, func(k *control.Key) error {
-			if k.Secret != in.Secret {
+			if k.Secret != in.Secret && !o.lacksKey(k) {
 				k.Secret, k.Former = in.Secret, nil // nor does an older one count any more
 			}
 			if k.Account != nil && k.Account.Joined || k.Parent != "" {
@@ -71,6 +71,12 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *control.Key, err error) {
 	}
 	_, err = o.store.Sync(ctx, o.mirror)
 	return k, err
+}
+
+// lacksKey reports whether the process can neither open the secret of a key nor seal another.
+func (o *Ops) lacksKey(k *control.Key) bool {
+	_, err := o.View().Seals().Root()
+	return control.Unopened(k.Secret) && err != nil
 }
 
 // bucketOnce makes a bucket if there never was one of that name.

@@ -25,7 +25,7 @@ func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool
 	if former := k.FormerAt(now); former != nil {
 		info.OldSecretExpiration = &former.Until
 	}
-	if withSecret {
+	if withSecret && !control.Unopened(k.Secret) {
 		info.SecretAccessKey = &k.Secret
 	}
 	local := map[object.BucketID][]string{}

@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/turnstile"
+	"hangar.example/hangar.git/services/gateway/internal/seal"
 )
 
 // Limits. What passes them is refused as Invalid.
@@ -140,6 +141,8 @@ type Config struct {
 	// MayWrite says whether a bucket takes writes; nil means always. It is asked
 	// right before a write, and Quiesce waits for those that it let in.
 	MayWrite func(object.BucketID) error
+	// Seals are the keys that seal values once the cluster has a keyring; nil for none.
+	Seals *seal.Ring
 	// Now is the clock that times of writes start from; nil means time.Now. How
 	// wrong it is has no bearing on which writes are concurrent.
 	Now func() time.Time

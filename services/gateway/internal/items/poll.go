@@ -116,7 +116,7 @@ func (s *Service) since(ctx context.Context, m *Memory, r metaapi.SinceRange, no
 		if none {
 			return n, page.Next, nil
 		}
-		rows, err := entries(page.Entries)
+		rows, err := s.entries(r.Bucket, r.Key, page.Entries)
 		if err != nil {
 			return n, nil, err
 		}

@@ -29,7 +29,7 @@ func (s *Service) get(ctx context.Context, n Name) (causal.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	return record.DecodeItem(row.Value)
+	return s.decode(n.row(), row.Value)
 }
 
 // Search selects items of a partition key, as K2V's batches do. Nil pointers are
@@ -213,7 +213,7 @@ func (s *Service) fetch(ctx context.Context, bucket object.BucketID, partition s
 			if got.Err != nil {
 				return nil, got.Err
 			}
-			set, err := record.DecodeItem(got.Value)
+			set, err := s.decode(keys[i], got.Value)
 			if err != nil {
 				return nil, err
 			}
@@ -255,7 +255,7 @@ func (w *walk) next(ctx context.Context) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := entries(page.Entries)
+	rows, err := w.s.entries(w.r.Bucket, w.r.Key, page.Entries)
 	if err != nil {
 		return nil, err
 	}
@@ -268,12 +268,12 @@ func (w *walk) next(ctx context.Context) ([]entry, error) {
 	return rows, nil
 }
 
-func entries(page []metaapi.Entry) ([]entry, error) {
+func (s *Service) entries(bucket object.BucketID, partition string, page []metaapi.Entry) ([]entry, error) {
 	rows := make([]entry, len(page))
 	for i, e := range page {
 		head, err := record.DecodeItemHead(e.Head)
 		if err == nil && e.Body != nil {
-			err = head.AddBody(e.Body)
+			err = s.addBody(Name{bucket, partition, e.Sub}.row(), &head, e.Head, e.Body)
 		}
 		if err != nil {
 			return nil, err

@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
 )
 
 // Write is a value for an item, by somebody who had seen Context of it.
@@ -61,7 +60,8 @@ func size(s causal.Set) (n int) {
 // nothing.
 func (s *Service) update(writes []*Write, errs []error) metaapi.Update {
 	return func(row metaapi.Row) (*metaapi.Value, error) {
-		set, err := record.DecodeItem(row.Value)
+		key := writes[0].row()
+		set, err := s.decode(key, row.Value)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +75,7 @@ func (s *Service) update(writes []*Write, errs []error) metaapi.Update {
 		if !written {
 			return nil, errs[0]
 		}
-		return record.EncodeItem(set), nil
+		return s.encode(key, set)
 	}
 }
 

@@ -65,7 +65,7 @@ func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
 			metadata = info.Metadata
 			metadata.StorageClass, metadata.WebsiteRedirect = in.Metadata.StorageClass, in.Metadata.WebsiteRedirect
 		}
-		metadata.Lock, metadata.Seal = "", "" // they are made anew
+		metadata.Lock, metadata.Seal, metadata.KeyName = "", "", in.Metadata.KeyName // they are made anew
 		f.body.Metadata, f.head.StorageClass = record.Metadata(metadata), metadata.StorageClass
 		if !in.ReplaceTags {
 			in.Tags = info.Tags
@@ -74,7 +74,7 @@ func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
 			return Info{}, fault.Wrap(fault.Conflict, ErrConflict, "the tags of %q", in.Source.Key)
 		}
 		// A lock is of one version.
-		if f.head.Attributes, err = s.stored(in.Attributes); err != nil {
+		if f.head.Attributes, err = s.stored(in.Target.Bucket, in.Attributes); err != nil {
 			return Info{}, err
 		}
 		anew := s.otherwise(in, f)
@@ -220,7 +220,7 @@ func (s *Service) rewrite(ctx context.Context, in CopyInput, f found) (Info, err
 			return nil, noSuchKey(in.Target.Key)
 		}
 		now, err := record.DecodeObjectHead(current.Value.Head)
-		if err == nil && (now.Version != f.head.Version || !in.ReplaceTags && now.Tags != f.head.Tags || s.versioning(in.Target.Bucket) != Unversioned) {
+		if err == nil && (now.Version != f.head.Version || !in.ReplaceTags && now.Tags != f.storedTags || s.versioning(in.Target.Bucket) != Unversioned) {
 			err = errSourceChanged
 		}
 		return value, err

@@ -87,7 +87,7 @@ func (s *Service) otherwise(in CopyInput, f found) bool {
 	if f.ours && in.Secret == nil {
 		return f.body.Kind == record.Inline
 	}
-	return f.Key != nil || in.Secret != nil || s.Seals()
+	return f.Key != nil || in.Secret != nil || s.Seals() || in.Metadata.KeyName != ""
 }
 
 // recrypt makes a copy that is encrypted otherwise than its source, or with another key:
@@ -106,6 +106,7 @@ func (s *Service) recrypt(ctx context.Context, in CopyInput, f found) (Info, err
 	}
 	defer r.Close()
 	if in.Source.object() == in.Target.object() && s.versioning(in.Target.Bucket) == Unversioned {
+		f.head.Tags = f.storedTags
 		in.If.source, in.If.newTags = &f.head, in.ReplaceTags // what somebody else stores meanwhile must not be lost
 	}
 	return s.Put(ctx, PutInput{

@@ -19,6 +19,8 @@ type found struct {
 	head   record.ObjectHead
 	body   record.ObjectBody
 	latest bool
+	// storedTags are the tags as the row has them, whatever becomes of head.
+	storedTags record.Tags
 	// cipher is what the content is encrypted with; see unlock.
 	cipher
 }
@@ -51,7 +53,11 @@ func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f
 	if v == nil {
 		return f, noSuchKey(at.Key)
 	}
-	f = found{row: v.Row, head: v.ObjectHead, latest: v.Latest}
+	f = found{row: v.Row, head: v.ObjectHead, latest: v.Latest, storedTags: v.Tags}
+	// Policies judge by tags: a version whose tags do not open is no version without tags.
+	if _, err := s.openTags(at.Bucket, v.Tags); err != nil {
+		return found{}, err
+	}
 	switch {
 	case !v.Marker:
 		f.body, err = decode(&record.Object{ObjectHead: v.ObjectHead, Content: v.Content})

@@ -16,6 +16,8 @@ type cipher struct {
 	// ours says that Hangar made the key. Clients see no difference to plain content then:
 	// they are told its MD5, and rows hide that.
 	ours bool
+	// keyName is that of the named key that seals Key; empty for a root key.
+	keyName string
 }
 
 // place is where a piece of the content of a manifest belongs. Copies share what Hangar
@@ -52,7 +54,7 @@ type cover struct {
 
 // Seals reports whether new objects are sealed.
 func (s *Service) Seals() bool {
-	return s.cfg.Seals != nil && (s.cfg.Sealing == nil || s.cfg.Sealing())
+	return s.cfg.Seals.Keys().Seals() && (s.cfg.Sealing == nil || s.cfg.Sealing())
 }
 
 func sealName(at Location, v object.VersionID) seal.Name {
@@ -60,28 +62,28 @@ func sealName(at Location, v object.VersionID) seal.Name {
 }
 
 // cover has the content of a new version encrypted: with the client's key, if there is one,
-// or else sealed, if the gateway seals. Errors: those of Config.Encryption.
+// or else sealed, if the gateway seals. Errors: those of Config.Encryption and of seal.Ring.Close.
 func (s *Service) cover(at Location, v object.VersionID, m Metadata, client *clientkey.Key) (c cover, err error) {
 	m.Lock, m.Seal = client.Lock(), ""
 	c = cover{cipher{Key: client}, record.Metadata(m)}
 	if client != nil && s.cfg.Encryption != nil {
 		return c, s.cfg.Encryption()
 	}
-	if client != nil || !s.Seals() {
+	if client != nil || m.KeyName == "" && !s.Seals() {
 		return c, nil
 	}
 	k, err := clientkey.Make()
 	if err != nil {
 		return c, err
 	}
-	c.cipher = cipher{k, true}
+	c.cipher = cipher{k, true, m.KeyName}
 	c.metadata, err = s.sealed(at, v, c.metadata, k)
 	return c, err
 }
 
 // sealed is metadata as the row of a sealed version has it, together with the version's key.
 func (s *Service) sealed(at Location, v object.VersionID, m record.Metadata, k *clientkey.Key) (record.Metadata, error) {
-	text, err := s.cfg.Seals.Close(sealName(at, v), k, m.Append(nil))
+	text, err := s.cfg.Seals.Close(sealName(at, v), m.KeyName, k, m.Append(nil))
 	return record.Metadata{StorageClass: m.StorageClass, Seal: text}, err
 }
 
@@ -120,6 +122,11 @@ func (s *Service) row(at Location, c cipher, head record.ObjectHead, body record
 // unseal makes what was found of a sealed version what clients said and are told. Errors:
 // seal.ErrNoKey.
 func (s *Service) unseal(at Location, f *found) error {
+	if sealed := f.body.Metadata.Seal != ""; sealed != (f.head.Seal != record.SealID{}) {
+		if err := s.alignHead(f); err != nil {
+			return err
+		}
+	}
 	if f.body.Metadata.Seal == "" {
 		return nil
 	}
@@ -131,12 +138,25 @@ func (s *Service) unseal(at Location, f *found) error {
 	if err != nil {
 		return err
 	}
-	m.StorageClass = f.head.StorageClass
-	f.cipher, f.body.Metadata = cipher{k, true}, m
+	m.StorageClass, m.KeyName = f.head.StorageClass, s.cfg.Seals.NameOf(f.body.Metadata.Seal)
+	f.cipher, f.body.Metadata = cipher{k, true, m.KeyName}, m
 	f.body.Checksum = f.Mask(f.body.Checksum, f.head.MD5)
 	for i := range f.body.Parts {
 		p := &f.body.Parts[i]
 		p.Checksum = f.show(&p.MD5, p.Manifest.ID, p.Checksum)
+	}
+	f.head.MD5, err = s.cfg.Seals.Mask(f.head.Seal, f.head.MD5, f.head.Version)
+	f.head.Seal = record.SealID{}
+	return err
+}
+
+// alignHead makes the head of a version fit its content, where the one was read before the version
+// was sealed and the other after: see SealOld.
+func (s *Service) alignHead(f *found) (err error) {
+	f.head.Blocks = f.body.Kind != record.Inline
+	f.head.Manifests = f.body.Kind == record.Paged || f.body.Kind == record.InParts
+	if f.body.Metadata.Seal != "" {
+		return s.hideHead(&f.head, &f.body.Metadata)
 	}
 	f.head.MD5, err = s.cfg.Seals.Mask(f.head.Seal, f.head.MD5, f.head.Version)
 	f.head.Seal = record.SealID{}
@@ -153,7 +173,7 @@ func (s *Service) unsealMetadata(at Location, id object.VersionID, m record.Meta
 		return m, err
 	}
 	opened, err := record.DecodeMetadata(words)
-	opened.StorageClass = m.StorageClass
+	opened.StorageClass, opened.KeyName = m.StorageClass, s.cfg.Seals.NameOf(m.Seal)
 	return opened, err
 }
 
@@ -176,5 +196,5 @@ func (s *Service) uploadCipher(at Location, id object.VersionID, lock, sealed st
 		return cipher{Key: client}, opensUpload(client, lock)
 	}
 	k, _, err := s.cfg.Seals.Open(sealName(at, id), sealed)
-	return cipher{k, true}, err
+	return cipher{k, true, s.cfg.Seals.NameOf(sealed)}, err
 }

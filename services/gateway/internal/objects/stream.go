@@ -292,15 +292,22 @@ func (w *stream) keep() {
 	}
 }
 
-// release ends the stream once its fate is decided: written says that the
-// row that refers to its blocks is.
-func (w *stream) release(written bool) {
+// leave ends the stream, and leaves its claim and its blocks to the caller.
+func (w *stream) leave() {
 	w.cancel(context.Canceled)
 	w.done()
 	w.flying.Wait()
 	w.claims.Lock()
 	defer w.claims.Unlock()
 	w.keeper.Stop()
+}
+
+// release ends the stream once its fate is decided: written says that the
+// row that refers to its blocks is.
+func (w *stream) release(written bool) {
+	w.leave()
+	w.claims.Lock()
+	defer w.claims.Unlock()
 	if w.claimed {
 		ctx, done := cleanupContext(w.ctx)
 		defer done()

@@ -56,8 +56,8 @@ type call struct {
 	secret, sourceSecret *clientkey.Key
 	// hidden says that the object is encrypted with a key that the request need not have.
 	hidden atomic.Bool
-	// sealed says that the object is encrypted with a key of Hangar.
-	sealed atomic.Bool
+	// sealedBy is the named key that seals the object, empty for a root key; nil: the object is not sealed.
+	sealedBy atomic.Pointer[string]
 }
 
 // body is the content of the request, verified as it is read.

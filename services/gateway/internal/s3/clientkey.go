@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 // The headers of a key that only the client has (SSE-C). For the source of a copy they
@@ -26,6 +27,9 @@ func badKey(message string) error {
 
 // clientKeys reads the keys that come with a request.
 func (c *call) clientKeys() (err error) {
+	if m := c.req.Method; (m == http.MethodGet || m == http.MethodHead) && c.header(hdrEncryption) == setting.KMS {
+		return badArgument(hdrEncryption, setting.KMS, "x-amz-server-side-encryption header is not supported for this operation.")
+	}
 	if c.secret, err = c.clientKey(hdrClientKey); err == nil {
 		c.sourceSecret, err = c.clientKey(ofSource)
 	}
@@ -81,11 +85,13 @@ func isClientKey(name string) bool {
 
 // tellEncryption says how the content is encrypted that an answer is about.
 func (a *API) tellEncryption(c *call, resp *httpd.Response) {
-	switch {
+	switch keyName := c.sealedBy.Load(); {
 	case c.secret != nil:
 		resp.Set(hdrClientKey+"algorithm", aes256)
 		resp.Set(hdrClientKey+"key-MD5", c.header(hdrClientKey+"key-MD5"))
-	case c.sealed.Load(), a.DisksEncrypted && !c.hidden.Load():
+	case keyName != nil && *keyName != "":
+		c.tellKMS(resp, *keyName)
+	case keyName != nil, a.DisksEncrypted && !c.hidden.Load():
 		resp.Set(hdrEncryption, aes256)
 	}
 }

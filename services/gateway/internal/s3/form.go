@@ -75,7 +75,7 @@ func (a *API) postObject(x *exchange) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sealed.Store(info.Sealed)
+	c.noteSeal(info.Sealed, info.Metadata.KeyName)
 	return c.posted(form.Fields, &info), nil
 }
 

@@ -58,7 +58,7 @@ type demand struct {
 var unbuilt = []demand{
 	{name: "x-amz-if-", void: []string{""}}, // conditions of deletes
 	{name: "x-amz-rename-", void: []string{""}},
-	{name: hdrEncryption + "-", void: []string{"", "false", "False"}}, // keys of a service
+	{name: hdrEncryption + "-", void: []string{"", "false", "False", "e30="}}, // the context of a key; e30= is {}
 	{name: "x-amz-write-offset-bytes", void: []string{""}},
 }
 
@@ -79,7 +79,7 @@ func (a *API) refuseUnbuilt(b *control.Bucket, headers sigv4.Headers) error {
 			}
 			continue
 		}
-		if isClientKey(name) {
+		if isClientKey(name) || name == hdrKMSKey || name == hdrBucketKey {
 			continue
 		}
 		for _, d := range unbuilt {

@@ -24,8 +24,8 @@ var storageClasses = map[string]bool{
 	"ONEZONE_IA": true, "INTELLIGENT_TIERING": true, "GLACIER_IR": true,
 }
 
-// metadata reads what a request says about the object it creates.
-func (r *request) metadata() (m objects.Metadata, err error) {
+// said reads what a request says about the object it creates.
+func (r *request) said() (m objects.Metadata, err error) {
 	m = objects.Metadata{
 		ContentType:        r.header("Content-Type"),
 		CacheControl:       r.header("Cache-Control"),
@@ -188,4 +188,11 @@ func unquote(etag string) string {
 		return etag[1 : len(etag)-1]
 	}
 	return etag
+}
+
+// metadata is what the request says of a new object, and the named key that is to seal the object.
+func (c *call) metadata() (objects.Metadata, error) {
+	m, err := c.said()
+	m.KeyName = c.keyName()
+	return m, err
 }

@@ -223,6 +223,6 @@ func (u *unpacking) put(key string, f *archive.File, from io.Reader) error {
 	}
 	info, err := u.a.Store.Put(metaapi.WithAdmission(u.ctx, right), objects.PutInput{
 		Location: one.location(), Body: body, Metadata: meta, Attributes: with, Secret: u.secret})
-	u.sealed.Store(info.Sealed)
+	u.noteSeal(info.Sealed, info.Metadata.KeyName)
 	return err
 }

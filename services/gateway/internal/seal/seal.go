@@ -11,6 +11,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"sync"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
@@ -19,11 +20,11 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
-// Ring is the master keys of a gateway: the first seals, all open. The nil Ring has none. It
-// is safe for concurrent use.
+// Ring is the master keys of a gateway: its root keys, and the named keys of the keyring. The nil
+// Ring has none. It is safe for concurrent use.
 type Ring struct {
-	first record.SealID
-	keys  map[record.SealID]*master
+	keys    func() *sealkey.Ring
+	masters sync.Map // record.SealID → *master
 }
 
 // master is a master key.
@@ -45,35 +46,37 @@ func newMaster(secret []byte) (*master, error) {
 	return &master{k, block}, err
 }
 
-// NewRing takes the keys; nil for none.
+// Follow makes a Ring of the keys that the process has at each moment.
+func Follow(keys func() *sealkey.Ring) *Ring { return &Ring{keys: keys} }
+
+// NewRing makes a Ring of root keys alone, of which the first seals; nil for none.
 func NewRing(keys []sealkey.Key) (*Ring, error) {
 	if len(keys) == 0 {
 		return nil, nil //nolint:nilnil // the nil Ring has no keys
 	}
-	r := &Ring{first: record.SealID(keys[0].ID()), keys: make(map[record.SealID]*master, len(keys))}
+	var lines []sealkey.Line
 	for _, k := range keys {
-		m, err := newMaster(k.Secret())
-		if err != nil {
-			return nil, err
-		}
-		r.keys[record.SealID(k.ID())] = m
+		lines = append(lines, sealkey.Line{ID: k.ID(), Key: &k})
 	}
-	return r, nil
+	ring := sealkey.Open(lines, nil)
+	return Follow(func() *sealkey.Ring { return ring }), nil
 }
 
-// First is the id of the key that seals.
-func (r *Ring) First() record.SealID { return r.first }
+var noKeys = sealkey.Open(nil, nil)
 
-// Has reports whether there is a key with this id, as people write it.
-func (r *Ring) Has(id string) bool {
-	if r != nil {
-		for have := range r.keys {
-			if sealkey.ID(have).String() == id {
-				return true
-			}
-		}
+// Keys are the keys as they are now. Never nil.
+func (r *Ring) Keys() *sealkey.Ring {
+	if r == nil {
+		return noKeys
 	}
-	return false
+	return r.keys()
+}
+
+// NameOf is the name of the master key that a seal was made with; empty for a root key.
+func (r *Ring) NameOf(sealed string) string {
+	var id sealkey.ID
+	copy(id[:], sealed)
+	return r.Keys().NameOf(id)
 }
 
 // Name is which version of which object something is of. What was sealed for one is good for
@@ -85,55 +88,96 @@ type Name struct {
 }
 
 func (n Name) place() clientkey.Place {
-	h := sha256.New()
-	h.Write(n.Bucket[:])
-	h.Write(n.Version[:])
-	h.Write([]byte(n.Key))
-	return clientkey.Place{Of: [16]byte(h.Sum(nil)), Last: true}
+	sum := sha256.Sum256(append(append(append(make([]byte, 0, 256), n.Bucket[:]...), n.Version[:]...), n.Key...))
+	return clientkey.Place{Of: [16]byte(sum[:]), Last: true}
 }
 
 // ErrNoKey says that a key is missing that something was sealed with.
-var ErrNoKey = errors.New("a key is missing")
+var ErrNoKey = sealkey.ErrMissing
 
 // errWhole says that what was sealed has been changed or moved.
 var errWhole = errors.New("it was changed or moved since it was sealed")
 
 // master finds a key. Errors: ErrNoKey, as Invalid: to ask again does not help.
 func (r *Ring) master(id record.SealID) (*master, error) {
-	if r != nil && r.keys[id] != nil {
-		return r.keys[id], nil
+	if r != nil {
+		if m, ok := r.masters.Load(id); ok {
+			return m.(*master), nil
+		}
 	}
-	return nil, fault.Wrap(fault.Invalid, ErrNoKey, "The object is sealed with key %s, which this server does not have: "+
-		"its operator has to add the key to HANGAR_SEAL_KEY.", sealkey.ID(id))
+	k, err := r.Keys().Key(sealkey.ID(id))
+	if err != nil {
+		return nil, err
+	}
+	m, err := newMaster(k.Secret())
+	if err == nil {
+		r.masters.Store(id, m)
+	}
+	return m, err
 }
 
-// Close seals the key of an object together with words about the object.
-func (r *Ring) Close(of Name, k *clientkey.Key, words []byte) (string, error) {
-	master, secret := r.keys[r.first], k.Secret()
-	n := len(secret) + len(words)
-	b := make([]byte, len(r.first)+master.Sealed(n))
-	copy(b, r.first[:])
-	room := b[len(r.first):]
-	copy(room[copy(room, secret):], words)
-	if _, err := master.Seal(room, n, of.place()); err != nil {
-		return "", err
+// seal encrypts pieces, one behind the other, with the named key, or without a name with the root
+// key. The result begins with the id of that key.
+func (r *Ring) seal(keyName string, at clientkey.Place, pieces ...[]byte) ([]byte, error) {
+	id, err := r.choose(keyName)
+	if err != nil {
+		return nil, err
 	}
-	return string(b), nil
+	master, err := r.master(record.SealID(id))
+	if err != nil {
+		return nil, err
+	}
+	n := 0
+	for _, p := range pieces {
+		n += len(p)
+	}
+	b := append(make([]byte, 0, len(id)+master.Sealed(n)), id[:]...)
+	for _, p := range pieces {
+		b = append(b, p...)
+	}
+	b = b[:cap(b)]
+	_, err = master.Seal(b[len(id):], n, at)
+	return b, err
+}
+
+func (r *Ring) choose(keyName string) (sealkey.ID, error) {
+	if keyName != "" {
+		return r.Keys().ByName(keyName)
+	}
+	return r.Keys().Root()
+}
+
+// open undoes seal, in place. what is for errors.
+func (r *Ring) open(sealed []byte, at clientkey.Place, what string) ([]byte, error) {
+	if len(sealed) < len(record.SealID{}) {
+		return nil, fault.Wrap(fault.Corrupt, errWhole, "seal of %q", what)
+	}
+	master, err := r.master(record.SealID(sealed))
+	if err != nil {
+		return nil, err
+	}
+	b, err := master.Open(sealed[len(record.SealID{}):], at)
+	if err != nil {
+		return nil, fault.Wrap(fault.Corrupt, fmt.Errorf("%w: %w", errWhole, err), "seal of %q", what)
+	}
+	return b, nil
+}
+
+// Close seals the key of an object together with words about the object: with the named key, or
+// without a name with the root key. Errors: ErrNoKey, sealkey.ErrUnknown, sealkey.ErrRetired.
+func (r *Ring) Close(of Name, keyName string, k *clientkey.Key, words []byte) (string, error) {
+	b, err := r.seal(keyName, of.place(), k.Secret(), words)
+	return string(b), err
 }
 
 // Open returns what Close was given. Errors: ErrNoKey; Corrupt.
 func (r *Ring) Open(of Name, sealed string) (k *clientkey.Key, words []byte, err error) {
-	var id record.SealID
-	if len(sealed) < len(id) {
-		return nil, nil, fault.Wrap(fault.Corrupt, errWhole, "sealed key of %q", of.Key)
-	}
-	master, err := r.master(record.SealID([]byte(sealed[:len(id)])))
+	b, err := r.open([]byte(sealed), of.place(), of.Key)
 	if err != nil {
 		return nil, nil, err
 	}
-	b, err := master.Open([]byte(sealed[len(id):]), of.place())
-	if err != nil || len(b) < clientkey.Bytes {
-		return nil, nil, fault.Wrap(fault.Corrupt, fmt.Errorf("%w: %w", errWhole, err), "sealed key of %q", of.Key)
+	if len(b) < clientkey.Bytes {
+		return nil, nil, fault.Wrap(fault.Corrupt, errWhole, "seal of %q", of.Key)
 	}
 	k, err = clientkey.New(b[:clientkey.Bytes])
 	return k, b[clientkey.Bytes:], err

@@ -118,6 +118,9 @@ func (o *Options) secret(keyID string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if v, ok := o.View().(*control.View); ok && control.Unopened(k.Secret) {
+		return "", v.CheckSecret(k.Secret)
+	}
 	return k.Secret, nil
 }
 

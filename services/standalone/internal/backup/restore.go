@@ -144,7 +144,7 @@ func (r *restoring) progress() Progress {
 }
 
 // pick returns the records and files that a choice is about. With a single bucket
-// these are its record and its names: keys that were deleted since stay deleted.
+// these are its record, its names and the keyring: access keys that were deleted since stay deleted.
 func (b *Backup) pick(bucket string) ([]control.Record, []Contents, error) {
 	if bucket == "" {
 		return b.Control, b.Buckets, nil
@@ -166,7 +166,7 @@ func (b *Backup) pick(bucket string) ([]control.Record, []Contents, error) {
 	var records []control.Record
 	for _, r := range b.Control {
 		name, isName := strings.CutPrefix(r.Key, "alias.")
-		if r.Key == "bucket."+id.String() || isName && names[name] == id {
+		if control.IsKeyring(r.Key) || r.Key == "bucket."+id.String() || isName && names[name] == id {
 			records = append(records, r)
 		}
 	}

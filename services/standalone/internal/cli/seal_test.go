@@ -33,7 +33,7 @@ func TestNewSealKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		keys, err := sealkey.Parse(string(text))
-		if err != nil || len(keys) != n+1 || !strings.Contains(out, keys[n].Text()) || !strings.Contains(out, keys[n].ID().String()) {
+		if err != nil || len(keys) != n+1 || !strings.Contains(out, keys[n].Text()) || !strings.Contains(out, keys[n].ID.String()) {
 			t.Fatalf("%d keys, %v, after\n%s", len(keys), err, out)
 		}
 	}

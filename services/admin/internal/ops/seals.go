@@ -1,0 +1,43 @@
+package ops
+
+import (
+	"context"
+
+	"hangar.example/hangar.git/services/admin/internal/seals"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+)
+
+// Seals keeps the keyring, and has old data sealed.
+func (o *Ops) Seals() *seals.Keeper { return o.seals }
+
+// ChangeSealKey makes, rotates or retires a key of the keyring.
+func (o *Ops) ChangeSealKey(ctx context.Context, in adminv2.SealKeyChange) (Receipt, error) {
+	rev, err := o.seals.ChangeKey(ctx, in)
+	return o.done(ctx, rev, err)
+}
+
+// SteerSealing pauses the sealing of old data, or has it go on.
+func (o *Ops) SteerSealing(ctx context.Context, in adminv2.SealingChange) (Receipt, error) {
+	rev, err := o.seals.Steer(ctx, in)
+	return o.done(ctx, rev, err)
+}
+
+// keyHolders is the fleet as package seals sees it.
+type keyHolders struct{ fleet Fleet }
+
+func (h keyHolders) Processes() (all []seals.Process) {
+	for _, n := range h.fleet.Nodes() {
+		if n.Up && (n.Service == "gateway" || n.Service == ServiceAdmin) {
+			all = append(all, seals.Process{ID: n.ID, Service: n.Service, Hostname: n.Hostname, Keys: n.Seals, Sealing: n.Sealing})
+		}
+	}
+	return all
+}
+
+func (h keyHolders) Look(ctx context.Context) error { return h.fleet.Refresh(ctx, nodeapi.Window) }
+
+func (h keyHolders) Barrier(ctx context.Context, rev control.Revision) error {
+	return h.fleet.Barrier(ctx, rev, false)
+}

@@ -1,0 +1,114 @@
+package seals
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+const (
+	// defaultTranquility has the gateway work a third of the time.
+	defaultTranquility = 2
+	// saveEvery is how much work a crash of the gateway costs.
+	saveEvery = 30 * time.Second
+	// A round that left something is repeated after a wait that doubles with each round.
+	firstRepeat, longestRepeat = 30 * time.Second, 24 * time.Hour
+	// importQuiet is how long a restore has to be silent before its rows are looked at.
+	importQuiet = 5 * time.Second
+	// barrierTimeout bounds the wait for processes that have yet to see the keyring.
+	barrierTimeout = 10 * time.Second
+)
+
+// Imported says that a restore has written rows, which may be in plain.
+func (k *Keeper) Imported() { k.imported.Store(new(k.Now())) }
+
+func (k *Keeper) tendImports(ctx context.Context) error {
+	last := k.imported.Load()
+	if last == nil || k.Now().Sub(*last) < importQuiet {
+		return nil
+	}
+	_, err := k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool { k.nextRound(b); return true })
+	if err == nil {
+		k.imported.CompareAndSwap(last, nil)
+	}
+	return err
+}
+
+func (k *Keeper) nextRound(b *control.Backlog) {
+	if b.Saved.IsZero() {
+		b.Tranquility = defaultTranquility
+	}
+	b.Gateway, b.Progress, b.Saved = object.NodeID{}, nodeapi.Sealing{Round: b.Progress.Round + 1}, k.Now().UTC()
+}
+
+// tendBacklog begins rounds, gives them to a gateway, and saves their progress.
+func (k *Keeper) tendBacklog(ctx context.Context, v *control.View) error {
+	now := v.Backlog
+	switch {
+	case now == nil || now.Progress.Done && !now.Finished() && !now.Paused && k.repeatDue(now):
+		_, err := k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool {
+			due := b.Progress.Round == 0 || now != nil && b.Progress.Round == now.Progress.Round
+			if due {
+				k.nextRound(b)
+			}
+			return due
+		})
+		return err
+	case now.Progress.Done || now.Paused:
+		return nil
+	}
+	if err := k.Fleet.Look(ctx); err != nil {
+		return err
+	}
+	worker, err := k.worker(ctx, v)
+	if err != nil {
+		return err
+	}
+	live := k.progress(now)
+	save := live.After(&now.Progress) && (live.Done || k.Now().Sub(now.Saved).Abs() > saveEvery)
+	if !save && worker == now.Gateway {
+		return nil
+	}
+	_, err = k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool {
+		if b.Progress.Round != live.Round {
+			return false
+		}
+		if b.Gateway = worker; live.After(&b.Progress) {
+			b.Progress, b.Saved = live, k.Now().UTC()
+		}
+		return true
+	})
+	return err
+}
+
+func (k *Keeper) repeatDue(b *control.Backlog) bool {
+	return k.Now().Sub(b.Saved).Abs() > min(firstRepeat<<min(b.Progress.Round-1, 16), longestRepeat)
+}
+
+// worker is the gateway that is to work on the backlog: the one that does, while it is up. Before
+// a gateway begins, all processes know of the keyring, so nothing plain is written behind it.
+func (k *Keeper) worker(ctx context.Context, v *control.View) (object.NodeID, error) {
+	roots := v.Seals().Roots()
+	able := slices.DeleteFunc(k.Fleet.Processes(), func(p Process) bool { return p.Service != gateway || !p.hasAny(roots) })
+	if len(able) == 0 || slices.ContainsFunc(able, func(p Process) bool { return p.ID == v.Backlog.Gateway }) {
+		return v.Backlog.Gateway, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
+	defer cancel()
+	return able[0].ID, k.Fleet.Barrier(ctx, v.Revision)
+}
+
+// progress is how far the round of a backlog has come, by the newest word of a gateway.
+func (k *Keeper) progress(b *control.Backlog) nodeapi.Sealing {
+	best := b.Progress
+	for _, p := range k.Fleet.Processes() {
+		if p.Sealing != nil && p.Sealing.Round == best.Round && p.Sealing.After(&best) {
+			best = *p.Sealing
+		}
+	}
+	return best
+}

@@ -1,0 +1,201 @@
+// Package seals is what admin processes do about encryption: they make and tend the keyring, seal
+// the secrets of the control state, and order a gateway to seal what was stored in plain. Each step
+// is a compare-and-set that leaves everything readable, so the steps may be cut short anywhere.
+package seals
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// Process is a gateway or an admin process that is up.
+type Process struct {
+	ID                object.NodeID
+	Service, Hostname string
+	// Keys are the ids of its root keys.
+	Keys    []string
+	Sealing *nodeapi.Sealing
+}
+
+const gateway = "gateway"
+
+func (p Process) String() string { return fmt.Sprintf("%s node %s on %s", p.Service, p.ID, p.Hostname) }
+
+func (p Process) hasAny(ids []sealkey.ID) bool {
+	return slices.ContainsFunc(ids, func(id sealkey.ID) bool { return slices.Contains(p.Keys, id.String()) })
+}
+
+// Fleet knows the processes of the cluster. Safe for concurrent use.
+type Fleet interface {
+	// Processes may be a minute old, unless Look came before.
+	Processes() []Process
+	// Look asks who is there.
+	Look(ctx context.Context) error
+	// Barrier returns nil once every live process has applied rev.
+	Barrier(ctx context.Context, rev control.Revision) error
+}
+
+// Options are what a Keeper is built of.
+type Options struct {
+	Store  *control.Store
+	Mirror *control.Mirror
+	Fleet  Fleet
+	Self   object.NodeID
+	Now    func() time.Time
+	Log    *slog.Logger
+}
+
+// Keeper does the work of one admin process. Safe for concurrent use.
+type Keeper struct {
+	Options
+	// imported is when a restore last wrote rows; nil once a round has begun since.
+	imported atomic.Pointer[time.Time]
+	// checked and checkedBy are what the records were last found sealed at; of the goroutine of Run.
+	checked   control.Revision
+	checkedBy *sealkey.Ring
+}
+
+// New makes a Keeper. It starts nothing.
+func New(o Options) *Keeper { return &Keeper{Options: o} }
+
+const tendEvery, retryAfter = 500 * time.Millisecond, 5 * time.Second
+
+// Run tends the keyring and the backlog until ctx ends.
+func (k *Keeper) Run(ctx context.Context) error {
+	for wait := time.Duration(0); patience.Sleep(ctx, wait) == nil; {
+		wait = tendEvery
+		if err := k.tend(ctx); err != nil && ctx.Err() == nil {
+			k.Log.WarnContext(ctx, "sealing is held up: trying again", "error", err)
+			wait = retryAfter
+		}
+	}
+	return nil
+}
+
+func (k *Keeper) tend(ctx context.Context) error {
+	v := k.Mirror.View()
+	if k.Mirror.Doubt() != nil || v.Cluster.ID == "" || !v.Seals().Seals() {
+		return nil
+	}
+	if !v.Seals().Begun() {
+		if k.obstacle(v) != "" {
+			return nil
+		}
+		if err := k.Fleet.Look(ctx); err != nil || k.obstacle(v) != "" {
+			return err
+		}
+		if _, err := k.begin(ctx); err != nil {
+			return err
+		}
+		v = k.Mirror.View()
+	}
+	if err := k.tendImports(ctx); err != nil {
+		return err
+	}
+	if ring := v.Seals(); !ring.Has(ring.Stored().Secrets) {
+		return nil
+	}
+	if err := k.sealRecords(ctx, v); err != nil || !k.leads(v) {
+		return err
+	}
+	if err := k.tendBacklog(ctx, v); err != nil {
+		return err
+	}
+	return k.wash(ctx)
+}
+
+// obstacle says why the keyring is not made by itself, empty if nothing is in the way. Sealed
+// secrets lock out the clients of each gateway without a key, so all have to have a key first.
+func (k *Keeper) obstacle(v *control.View) string {
+	ring := v.Seals()
+	if len(ring.Given()) == 0 {
+		return "this admin process has no key: set HANGAR_SEAL_KEY_FILE for admin processes and gateways"
+	}
+	root, err := ring.Root()
+	if err != nil {
+		return ring.Missing(root)
+	}
+	if v.Cluster.Level < feature.Replicas {
+		return fmt.Sprintf("the cluster is at feature level %d and needs %d: upgrade all of its processes", v.Cluster.Level, feature.Replicas)
+	}
+	all := k.Fleet.Processes()
+	if !slices.ContainsFunc(all, func(p Process) bool { return p.Service == gateway }) {
+		return "no gateway is up"
+	}
+	if lacking := k.without(slices.DeleteFunc(ring.Given(), func(id sealkey.ID) bool { return !ring.Has(id) })); lacking != "" {
+		return fmt.Sprintf("these processes lack key %s: %s. Give them the key. Or run hangar seal start, and they let no client in any more", root, lacking)
+	}
+	return ""
+}
+
+// without names the processes that have none of some keys.
+func (k *Keeper) without(ids []sealkey.ID) string {
+	var names []string
+	for _, p := range k.Fleet.Processes() {
+		if !p.hasAny(ids) {
+			names = append(names, p.String())
+		}
+	}
+	return strings.Join(names, "; ")
+}
+
+func (k *Keeper) begin(ctx context.Context) (control.Revision, error) {
+	hadKeys := k.Mirror.View().HadKeys
+	rev, err := k.Store.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Begin(hadKeys) })
+	if err == nil {
+		k.Log.InfoContext(ctx, "the cluster has its keyring: secrets, tags and K2V values are sealed from now on")
+	}
+	return rev, err
+}
+
+// leads reports whether the work that one process does for all is left to this one.
+func (k *Keeper) leads(v *control.View) bool {
+	roots := v.Seals().Roots()
+	return !slices.ContainsFunc(k.Fleet.Processes(), func(p Process) bool {
+		return p.Service != gateway && p.hasAny(roots) && bytes.Compare(p.ID[:], k.Self[:]) < 0
+	})
+}
+
+// sealRecords takes new root keys into the keyring and seals what the control state has in plain.
+func (k *Keeper) sealRecords(ctx context.Context, v *control.View) error {
+	ring := v.Seals()
+	if ring == k.checkedBy && v.Access == k.checked {
+		return nil
+	}
+	if _, err := ring.Change(k.Now(), (*sealkey.Draft).Tend); err == nil {
+		_, err := k.Store.ChangeKeyring(ctx, (*sealkey.Draft).Tend)
+		return err
+	}
+	written, err := k.Store.SealRecords(ctx, v)
+	if err == nil && written == 0 {
+		k.checked, k.checkedBy = v.Access, ring
+	}
+	return err
+}
+
+// wash removes old revisions of the control state once no record is exposed. A change of the
+// layout goes by the revisions of its records, and is left in peace.
+func (k *Keeper) wash(ctx context.Context) error {
+	v := k.Mirror.View()
+	if !v.Seals().Stored().Stained || v.Seals() != k.checkedBy || v.Layout != nil && v.Layout.Change != nil {
+		return nil
+	}
+	if err := k.Store.Wash(ctx); err != nil {
+		return err
+	}
+	k.Log.InfoContext(ctx, "old revisions of the control state were removed")
+	return nil
+}

@@ -1,0 +1,137 @@
+package seals
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// ChangeKey carries out an order about a key, and returns the revision of the change.
+func (k *Keeper) ChangeKey(ctx context.Context, in adminv2.SealKeyChange) (control.Revision, error) {
+	var root sealkey.ID
+	var change func(*sealkey.Draft) error
+	switch {
+	case in.Action == adminv2.CreateSealKey:
+		change = func(d *sealkey.Draft) error { return d.Create(in.Key) }
+	case in.Action == adminv2.RotateSealKey:
+		change = func(d *sealkey.Draft) error { return d.Rotate(in.Key) }
+	case in.Action == adminv2.RetireSealKey && root.UnmarshalText([]byte(in.Key)) == nil:
+		if err := k.dispensable(ctx, root); err != nil {
+			return 0, err
+		}
+		change = func(d *sealkey.Draft) error { return d.RetireRoot(root) }
+	case in.Action == adminv2.RetireSealKey:
+		change = func(d *sealkey.Draft) error { return d.Retire(in.Key) }
+	case in.Action == adminv2.ResetSealKeys:
+		change = (*sealkey.Draft).Reset
+	default:
+		return 0, fault.New(fault.Invalid, "the action is create, rotate, retire or reset")
+	}
+	return k.Store.ChangeKeyring(ctx, change)
+}
+
+// dispensable refuses to retire the only root key of some process.
+func (k *Keeper) dispensable(ctx context.Context, root sealkey.ID) error {
+	if _, err := k.Store.ChangeKeyring(ctx, (*sealkey.Draft).Tend); err != nil {
+		return err
+	}
+	if err := k.Fleet.Look(ctx); err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(k.Mirror.View().Seals().Roots(), func(id sealkey.ID) bool { return id == root })
+	for _, p := range k.Fleet.Processes() {
+		if p.hasAny([]sealkey.ID{root}) && !p.hasAny(others) {
+			return fault.New(fault.Conflict, "%s has no other root key than %s: add a key with hangar seal key new, and start all gateways and admin processes with both keys first", p, root)
+		}
+	}
+	return nil
+}
+
+// Steer pauses the sealing of old data, or has it go on. To go on makes the keyring although some
+// processes lack the key, and begins another round if the last round has ended.
+func (k *Keeper) Steer(ctx context.Context, in adminv2.SealingChange) (control.Revision, error) {
+	if t := in.Tranquility; t != nil && (*t < 0 || *t > 99) {
+		return 0, fault.New(fault.Invalid, "the tranquility is a number from 0 to 99")
+	}
+	if v := k.Mirror.View(); !v.Seals().Begun() {
+		if in.Paused || len(v.Seals().Given()) == 0 {
+			return 0, fault.New(fault.Invalid, "the cluster has no keyring yet: %s", k.obstacle(v))
+		}
+		if _, err := k.begin(ctx); err != nil {
+			return 0, err
+		}
+	}
+	if err := k.Fleet.Look(ctx); err != nil {
+		return 0, err
+	}
+	return k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool {
+		if b.Progress = k.progress(b); b.Progress.Round == 0 || b.Progress.Done && !in.Paused {
+			k.nextRound(b)
+		}
+		if b.Paused = in.Paused; in.Tranquility != nil {
+			b.Tranquility = *in.Tranquility
+		}
+		return true
+	})
+}
+
+// Status says what is sealed, and by which keys.
+func (k *Keeper) Status(ctx context.Context) (out adminv2.SealStatus, err error) {
+	if err := k.Fleet.Look(ctx); err != nil {
+		return out, err
+	}
+	v := k.Mirror.View()
+	ring := v.Seals()
+	out.Keys, out.Lacking = keysOf(ring), []string{}
+	if out.Keyring = ring.Begun(); !out.Keyring {
+		out.Obstacle = k.obstacle(v)
+		return out, nil
+	}
+	for _, p := range k.Fleet.Processes() {
+		if !p.hasAny(ring.Roots()) {
+			out.Lacking = append(out.Lacking, p.String())
+		}
+	}
+	if !ring.Has(ring.Stored().Secrets) {
+		out.Obstacle = ring.Missing(ring.Stored().Secrets)
+	}
+	exposed, _ := v.Unsealed()
+	out.SecretsSealed = len(exposed) == 0 && !ring.Stored().Stained
+	if b := v.Backlog; b != nil {
+		p, ids := k.progress(b), v.BucketIDs()
+		out.OldData = adminv2.OldData{
+			Finished: b.Finished(), Paused: b.Paused, Waiting: b.Progress.Done && !b.Finished(), Tranquility: b.Tranquility, Round: p.Round,
+			Buckets: len(ids), BucketsDone: len(ids), Seen: p.Seen, Sealed: p.Sealed, Bytes: p.Bytes, Left: p.Left, Problem: p.Problem,
+		}
+		if !p.Done {
+			out.OldData.BucketsDone, _ = slices.BinarySearchFunc(ids, p.Bucket, func(a, b object.BucketID) int { return bytes.Compare(a[:], b[:]) })
+		}
+	}
+	return out, nil
+}
+
+// keysOf lists the root keys and the named keys, each named key by its newest version.
+func keysOf(ring *sealkey.Ring) []adminv2.SealKey {
+	keys, at := []adminv2.SealKey{}, map[string]int{}
+	for _, e := range ring.Stored().Keys {
+		if e.Use != sealkey.Root && e.Use != sealkey.Named {
+			continue
+		}
+		key := adminv2.SealKey{ID: e.ID.String(), Name: e.Name, Versions: 1, Created: e.Created, Retired: e.Retired, Missing: !ring.Has(e.ID)}
+		if e.Use == sealkey.Root {
+			key.Retired = !slices.Contains(ring.Roots(), e.ID)
+		} else if i, known := at[e.Name]; known {
+			key.Versions += keys[i].Versions
+			keys[i] = key
+			continue
+		}
+		at[e.Name], keys = len(keys), append(keys, key)
+	}
+	return keys
+}

@@ -1,0 +1,78 @@
+package items
+
+import (
+	"context"
+	"errors"
+
+	"hangar.example/hangar.git/shared/domain/causal"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// Gateways compare and count the values of an item in plain, between decode and encode. So
+// sealing changes neither which values are equal nor what the index says.
+
+// encode makes the row of an item. Errors: seal.ErrNoKey.
+func (s *Service) encode(key metaapi.RowKey, set causal.Set) (v *metaapi.Value, err error) {
+	if !s.cfg.Seals.Keys().Begun() {
+		return record.EncodeItem(set), nil
+	}
+	if v = record.EncodeItemToSeal(set); len(v.Body) > 0 {
+		v.Body, err = s.cfg.Seals.CloseItem(key, v.Head, v.Body)
+	}
+	return v, err
+}
+
+// decode reads the row of an item; nil is an item that nobody wrote. Errors: seal.ErrNoKey; Corrupt.
+func (s *Service) decode(key metaapi.RowKey, v *metaapi.Value) (causal.Set, error) {
+	if v == nil {
+		return nil, nil
+	}
+	h, err := record.DecodeItemHead(v.Head)
+	if err == nil {
+		err = s.addBody(key, &h, v.Head, v.Body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return h.Set, nil
+}
+
+// addBody gives h, which was decoded from head, the values in the body.
+func (s *Service) addBody(key metaapi.RowKey, h *record.ItemHead, head, body []byte) (err error) {
+	if h.Sealed {
+		if body, err = s.cfg.Seals.OpenItem(key, head, body); err != nil {
+			return err
+		}
+	}
+	return h.AddBody(body)
+}
+
+var errSealed = errors.New("the item has nothing in plain")
+
+// SealOld seals the values of an item from before the keyring, whose row a scan found with head.
+// Values and causality stay. It returns how many bytes it sealed.
+func (s *Service) SealOld(ctx context.Context, n Name, head []byte) (bytes int64, err error) {
+	if h, err := record.DecodeItemHead(head); err != nil || !h.Exposed() {
+		return 0, err
+	}
+	leave, err := s.admit(n.Bucket)
+	if err != nil {
+		return 0, err
+	}
+	defer leave()
+	_, err = s.rows.Update(ctx, n.row(), func(row metaapi.Row) (*metaapi.Value, error) {
+		set, err := s.decode(n.row(), row.Value)
+		if bytes = int64(size(set)); err == nil && bytes == 0 {
+			err = errSealed
+		}
+		if err != nil {
+			return nil, err
+		}
+		return s.encode(n.row(), set)
+	})
+	if errors.Is(err, errSealed) {
+		return 0, nil
+	}
+	return bytes, err
+}

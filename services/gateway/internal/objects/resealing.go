@@ -1,0 +1,252 @@
+package objects
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"hash"
+	"io"
+	"reflect"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// resealing is the sealing of one version that was stored in plain: see SealOld. One goroutine.
+type resealing struct {
+	s    *Service
+	at   Location
+	rest func(context.Context) error
+
+	old      record.ObjectHead // as it was read
+	oldRow   []byte
+	replaced []blockapi.Owner // of the plain blocks
+
+	head    record.ObjectHead // sealed
+	row     []byte            // sealed; nil as long as there is none
+	written int64
+	owners  []blockapi.Owner // of the sealed blocks; each has a claim
+	claimed time.Time        // when the oldest of the claims was written
+	done    bool             // the object's row has the sealed form
+}
+
+// ownersOf lists the owners of the blocks of a version.
+func ownersOf(at Location, v object.VersionID, body record.ObjectBody) (all []blockapi.Owner) {
+	o := blockapi.Owner{Bucket: at.Bucket, Key: at.Key, Version: v, Manifest: body.Manifest.ID}
+	if body.Kind == record.Listed || body.Kind == record.Paged {
+		return append(all, o)
+	}
+	for _, p := range body.Parts {
+		o.Manifest, o.Part = p.Manifest.ID, int32(p.Number)
+		all = append(all, o)
+	}
+	return all
+}
+
+// rewrite stores the content of the version anew under the inner id version, sealed, and makes
+// head and row of that.
+func (j *resealing) rewrite(ctx context.Context, plain record.ObjectBody, version object.VersionID) error {
+	k, err := clientkey.Make()
+	if err != nil {
+		return err
+	}
+	as, head, body := cipher{Key: k, ours: true}, j.old, plain
+	head.Version = version
+	r, err := j.read(ctx, found{head: j.old, body: plain})
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	switch body.Kind {
+	case record.Inline:
+		body.Data = make([]byte, as.Sealed(int(head.Size)))
+		if _, err = io.ReadFull(r, body.Data[:head.Size]); err == nil {
+			_, err = as.Seal(body.Data, int(head.Size), clientkey.Place{Of: version, Last: true})
+		}
+	case record.InParts:
+		err = j.writeParts(ctx, as, &head, &body, r)
+	default:
+		err = j.writeWhole(ctx, as, &head, &body, r)
+	}
+	if err != nil {
+		return err
+	}
+	head, row, err := j.s.row(j.at, as, head, body)
+	if err == nil {
+		err = j.verify(ctx, head, row, plain, r.sum.Sum(nil))
+	}
+	if err == nil {
+		j.head, j.row, j.written = head, row, head.Size
+	}
+	return err
+}
+
+func (j *resealing) writeWhole(ctx context.Context, as cipher, head *record.ObjectHead, body *record.ObjectBody, r io.Reader) error {
+	return j.stream(ctx, head.Version, 0, as, func(w *stream) error {
+		first, err := j.s.buffers.get(ctx)
+		if err != nil {
+			return err
+		}
+		content := foretell(newHashed(r, head.Size, ""), as)
+		n, ended, err := fill(content, first[:w.room])
+		if err != nil {
+			j.s.buffers.put(first)
+			return err
+		}
+		if err := w.writeAll(content, first, n, ended, MaxObjectBytes); err != nil {
+			return err
+		}
+		body.Manifest, body.Hashes, err = w.finish(false)
+		if body.Kind, head.Manifests = record.Listed, body.Hashes == nil; head.Manifests {
+			body.Kind = record.Paged
+		}
+		return err
+	})
+}
+
+func (j *resealing) writeParts(ctx context.Context, as cipher, head *record.ObjectHead, body *record.ObjectBody, r io.Reader) error {
+	body.Parts, head.Blocks = slices.Clone(body.Parts), false
+	for i := range body.Parts {
+		p := &body.Parts[i]
+		err := j.stream(ctx, head.Version, p.Number, as, func(w *stream) error {
+			part, err := j.s.writePart(ctx, w, foretell(newHashed(io.LimitReader(r, p.Manifest.Size), p.Manifest.Size, ""), as))
+			p.Manifest, head.Blocks = part.Manifest, head.Blocks || part.Blocks
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stream has write fill a stream, whose blocks a claim of the resealing keeps afterwards.
+func (j *resealing) stream(ctx context.Context, version object.VersionID, part int, as cipher, write func(*stream) error) error {
+	w := j.s.newStream(ctx, j.at, version, part, as)
+	if j.owners = append(j.owners, w.owner); len(j.owners) == 1 {
+		j.claimed = j.s.cfg.Now()
+	}
+	defer w.leave()
+	if err := write(w); err != nil {
+		return err
+	}
+	if err := j.claim(ctx, w.owner); err != nil {
+		return err
+	}
+	return w.claim() // fails if the stream stood still so long that its blocks may be gone
+}
+
+func (j *resealing) claim(ctx context.Context, o blockapi.Owner) error {
+	c := record.Claim{Until: j.s.cfg.Now().Add(claimLife)}
+	_, err := j.s.rows.Put(ctx, record.ClaimKey(o.Bucket, o.Key, o.Manifest), &metaapi.Value{Head: c.Append(nil)})
+	return err
+}
+
+// keep renews the claims when it is time, and fails if they may have run out.
+func (j *resealing) keep(ctx context.Context) error {
+	now := j.s.cfg.Now()
+	switch age := now.Sub(j.claimed); {
+	case len(j.owners) == 0 || age < claimLife/48:
+		return nil
+	case age > claimLife/2:
+		return fault.New(fault.Unavailable, "the sealing of %q stood still for %s", j.at.Key, age)
+	}
+	for _, o := range j.owners {
+		if err := j.claim(ctx, o); err != nil {
+			return err
+		}
+	}
+	j.claimed = now
+	return nil
+}
+
+// verify reads the sealed form as a client would, and compares it with the plain form, whose
+// content has the SHA-256 sum.
+func (j *resealing) verify(ctx context.Context, head record.ObjectHead, row []byte, plain record.ObjectBody, sum []byte) (err error) {
+	f := found{head: head}
+	if f.body, err = record.DecodeObjectBody(head, row); err != nil {
+		return err
+	}
+	if err := j.s.unseal(j.at, &f); err != nil {
+		return err
+	}
+	r, err := j.read(ctx, f)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if _, err := io.Copy(io.Discard, r); err != nil {
+		return err
+	}
+	sameParts := slices.EqualFunc(f.body.Parts, plain.Parts, func(a, b record.PartRef) bool {
+		return a.Number == b.Number && a.MD5 == b.MD5 && a.Manifest.Size == b.Manifest.Size && bytes.Equal(a.Checksum, b.Checksum)
+	})
+	if !sameParts || !bytes.Equal(r.sum.Sum(nil), sum) || f.head.MD5 != j.old.MD5 ||
+		!bytes.Equal(f.body.Checksum, plain.Checksum) || !reflect.DeepEqual(f.body.Metadata, plain.Metadata) {
+		return fault.New(fault.Internal, "the sealed form of %q does not read as the plain form, which stays", j.at.Key)
+	}
+	return nil
+}
+
+// end gives up the claims, and hints at the blocks that lost. No hint is settled and each names
+// its manifest: the version lives on, and a write whose answer was lost may yet take effect.
+func (j *resealing) end(ctx context.Context) {
+	for _, o := range j.owners {
+		clean, done := cleanupContext(ctx)
+		_, err := j.s.rows.Put(clean, record.ClaimKey(o.Bucket, o.Key, o.Manifest), nil)
+		if done(); err != nil {
+			j.s.logCleanup(ctx, "claims of a sealed version not removed; they will expire", err)
+			break
+		}
+	}
+	lost := j.owners
+	if j.done {
+		lost = j.replaced
+	}
+	for _, o := range lost {
+		j.s.hint(hint{Released: blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: o.Manifest}, manifests: true})
+	}
+}
+
+// restBytes of content are read between two rests.
+const restBytes = 4 << 20
+
+// resting reads all content of a version, sums it up, and rests now and then.
+type resting struct {
+	io.ReadCloser
+	rest   func() error
+	sum    hash.Hash
+	unrest int
+}
+
+func (j *resealing) read(ctx context.Context, f found) (*resting, error) {
+	r, err := j.s.open(ctx, contentOf(j.at, f), 0, f.head.Size)
+	if err != nil {
+		return nil, contentGone(err)
+	}
+	return &resting{ReadCloser: r, sum: sha256.New(), rest: func() error {
+		if err := j.rest(ctx); err != nil {
+			return err
+		}
+		return j.keep(ctx)
+	}}, nil
+}
+
+func (r *resting) Read(p []byte) (int, error) {
+	if r.unrest >= restBytes {
+		if err := r.rest(); err != nil {
+			return 0, err
+		}
+		r.unrest = 0
+	}
+	n, err := r.ReadCloser.Read(p)
+	r.sum.Write(p[:n])
+	r.unrest += n
+	return n, contentGone(err)
+}

@@ -1,0 +1,58 @@
+package objects
+
+import (
+	"slices"
+
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/record"
+)
+
+// A sealed tag is stored with an empty key, which no plain tag has, and the ciphertext as its value.
+
+func isPlain(t Tag) bool { return t.Key != "" }
+
+// packTags makes tags what rows hold: each is sealed once the cluster has a keyring. Errors:
+// Invalid; seal.ErrNoKey.
+func (s *Service) packTags(b object.BucketID, tags []Tag) (record.Tags, error) {
+	if len(tags) == 0 {
+		return "", nil
+	}
+	if slices.ContainsFunc(tags, func(t Tag) bool { return !isPlain(t) }) {
+		return "", invalid("a tag needs a key")
+	}
+	ring := s.cfg.Seals.Keys()
+	if !ring.Begun() {
+		return record.PackTags(tags)
+	}
+	sealed := make([]Tag, len(tags))
+	for i, t := range tags {
+		text, err := ring.SealTag(ring.Stored().Tags, b, t.Key, t.Value)
+		if err != nil {
+			return "", err
+		}
+		sealed[i].Value = string(text)
+	}
+	return record.PackTags(sealed)
+}
+
+// openTags undoes packTags. Errors: seal.ErrNoKey; Corrupt.
+func (s *Service) openTags(b object.BucketID, packed record.Tags) (tags []Tag, err error) {
+	tags = packed.List()
+	for i, t := range tags {
+		if isPlain(t) {
+			continue
+		}
+		if tags[i].Key, tags[i].Value, err = s.cfg.Seals.Keys().UnsealTag(b, []byte(t.Value)); err != nil {
+			return nil, err
+		}
+	}
+	return tags, nil
+}
+
+// attributesOf is what clients are told of attributes. Errors: those of openTags.
+func (s *Service) attributesOf(b object.BucketID, a record.Attributes) (Attributes, error) {
+	tags, err := s.openTags(b, a.Tags)
+	return Attributes{Tags: tags, Retention: a.Retention, Hold: a.Hold, Readers: a.Readers}, err
+}
+
+func hasPlainTags(a *record.Attributes) bool { return slices.ContainsFunc(a.Tags.List(), isPlain) }

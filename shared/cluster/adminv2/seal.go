@@ -1,0 +1,59 @@
+package adminv2
+
+import "time"
+
+// SealStatus is the answer of GetSealStatus.
+type SealStatus struct {
+	Keyring       bool      `json:"keyring" jsonschema:"whether the cluster has its keyring: then everything new is sealed"`
+	Obstacle      string    `json:"obstacle,omitempty" jsonschema:"why there is no keyring, or why the admin process cannot open the keyring"`
+	Lacking       []string  `json:"lacking" jsonschema:"gateways and admin processes that have no root key of the keyring"`
+	SecretsSealed bool      `json:"secretsSealed" jsonschema:"whether all secrets of the control state are sealed, and its old revisions removed"`
+	OldData       OldData   `json:"oldData"`
+	Keys          []SealKey `json:"keys"`
+}
+
+// OldData is how far objects and K2V items from before the keyring are sealed.
+type OldData struct {
+	Finished    bool   `json:"finished" jsonschema:"whether the last round left nothing in plain"`
+	Paused      bool   `json:"paused"`
+	Waiting     bool   `json:"waiting" jsonschema:"whether the last round left something, for the next round"`
+	Tranquility int    `json:"tranquility" jsonschema:"how long the work rests, as a multiple of the time that it took"`
+	Round       int    `json:"round"`
+	Buckets     int    `json:"buckets"`
+	BucketsDone int    `json:"bucketsDone"`
+	Seen        int64  `json:"seen" jsonschema:"objects and items that the round has looked at"`
+	Sealed      int64  `json:"sealed" jsonschema:"versions and items that the round has sealed"`
+	Bytes       int64  `json:"bytes"`
+	Left        int64  `json:"left" jsonschema:"objects, items and uploads that the round has left in plain"`
+	Problem     string `json:"problem,omitempty" jsonschema:"the last reason for that"`
+}
+
+// SealKey is a root key, or the newest version of a named key.
+type SealKey struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name,omitempty" jsonschema:"absent for a root key"`
+	Versions int       `json:"versions"`
+	Created  time.Time `json:"created"`
+	Retired  bool      `json:"retired" jsonschema:"whether the key seals nothing new"`
+	Missing  bool      `json:"missing" jsonschema:"whether the admin process cannot open the key"`
+}
+
+// The actions of a SealKeyChange.
+const (
+	CreateSealKey = "create"
+	RotateSealKey = "rotate"
+	RetireSealKey = "retire"
+	ResetSealKeys = "reset"
+)
+
+// SealKeyChange is the body of ChangeSealKey.
+type SealKeyChange struct {
+	Action string `json:"action" jsonschema:"create, rotate or retire; reset begins a new keyring after all root keys were lost"`
+	Key    string `json:"key,omitempty" jsonschema:"the name of a named key, or for retire also the id of a root key"`
+}
+
+// SealingChange is the body of SteerSealing.
+type SealingChange struct {
+	Paused      bool `json:"paused,omitempty"`
+	Tranquility *int `json:"tranquility,omitempty" jsonschema:"from 0 to 99; absent: as before"`
+}

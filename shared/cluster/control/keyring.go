@@ -1,0 +1,103 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+const keyKeyring = "keyring"
+
+// keyringRecord is the record of the cluster's keys.
+type keyringRecord struct{ sealkey.Keyring }
+
+func (keyringRecord) readableFrom() feature.Level { return feature.Replicas }
+
+// keyring is one revision of that record, which states and views share.
+type keyring struct {
+	stored sealkey.Keyring
+	opened atomic.Pointer[openedKeyring]
+}
+
+type openedKeyring struct {
+	by   *[]sealkey.Line
+	ring *sealkey.Ring
+}
+
+// open opens the keyring by the root keys of a process, nil for none.
+func (k *keyring) open(by *[]sealkey.Line) *sealkey.Ring {
+	was := k.opened.Load()
+	if was != nil && was.by == by {
+		return was.ring
+	}
+	now := &openedKeyring{by, sealkey.Open(valueOf(by), &k.stored)}
+	k.opened.CompareAndSwap(was, now) // whoever came between has opened it too
+	return now.ring
+}
+
+// Unlock gives the mirror the root keys of its process. Views, and the Store that goes by the
+// mirror, open secrets with the keys from then on.
+func (m *Mirror) Unlock(roots []sealkey.Line) { m.View().roots.Store(&roots) }
+
+// Seals are the keys that this process has. Never nil.
+func (v *View) Seals() *sealkey.Ring {
+	if v.keyring == nil {
+		return noSeals
+	}
+	return v.keyring.open(v.roots.Load())
+}
+
+var noSeals = sealkey.Open(nil, nil)
+
+func (s *Store) seals() *sealkey.Ring {
+	if s.mirror == nil {
+		return noSeals
+	}
+	return s.mirror.View().Seals()
+}
+
+// ChangeKeyring changes the keyring in one write, and returns once the mirror shows the change.
+// Errors: those of change, but for sealkey.ErrUnchanged; NotImplemented.
+func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) error) (Revision, error) {
+	var roots []sealkey.Line
+	if s.mirror != nil {
+		v := s.mirror.View()
+		if err := v.Cluster.Require(feature.Replicas, "A keyring"); err != nil {
+			return 0, err
+		}
+		roots = valueOf(v.roots.Load())
+	}
+	_, rev, err := upsert(ctx, s, keyKeyring, func(k *keyringRecord) error {
+		next, err := sealkey.Open(roots, &k.Keyring).Change(time.Now(), change)
+		if errors.Is(err, sealkey.ErrUnchanged) {
+			return errUnchanged
+		}
+		if err == nil {
+			k.Keyring = *next
+		}
+		return err
+	})
+	if err != nil || s.mirror == nil {
+		return rev, err
+	}
+	ctx, cancel := withDeadline(ctx)
+	defer cancel()
+	return rev, fault.Wrap(fault.Indeterminate, s.mirror.WaitRevision(ctx, rev), "the keyring was changed, and this process has yet to see the change")
+}
+
+// IsKeyring reports whether a record is the keyring, which all other records of a backup need.
+func IsKeyring(key string) bool { return key == keyKeyring }
+
+// adoptKeyring adds the keys in the keyring of a backup to those of the cluster.
+func (s *Store) adoptKeyring(ctx context.Context, r Record) (Revision, error) {
+	saved, err := decodeRecord[keyringRecord](r.Value)
+	if err != nil {
+		return 0, err
+	}
+	return s.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Merge(&saved.Keyring) })
+}

@@ -1,0 +1,45 @@
+package setting
+
+import (
+	"strings"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+// Encryption is how new objects are encrypted whose requests ask for nothing. Without the setting
+// the root key seals them. Gateways answer S3's operations about it, since these depend on keys.
+type Encryption struct {
+	// Algorithm is AES256 or KMS.
+	Algorithm string `json:"algorithm" xml:"SSEAlgorithm"`
+	// Key names a key for KMS, as the client wrote the name; empty for the default key.
+	Key string `json:"key,omitempty" xml:"KMSMasterKeyID"`
+	// BucketKey is only told back: no object costs a request to a key service in any case.
+	BucketKey bool `json:"bucketKey,omitempty" xml:"-"`
+}
+
+// The algorithms, in S3's words.
+const (
+	AES256 = "AES256"
+	KMS    = "aws:kms"
+)
+
+const maxKeyIDBytes = 2048
+
+func (e *Encryption) validate() error {
+	switch {
+	case e.Algorithm != AES256 && e.Algorithm != KMS:
+		return malformed("the algorithm of encryption is %s or %s", AES256, KMS)
+	case e.Algorithm == AES256 && e.Key != "":
+		return fault.Wrap(fault.Invalid, ErrArgument, "a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse")
+	case len(e.Key) > maxKeyIDBytes || strings.ContainsFunc(e.Key, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return fault.Wrap(fault.Invalid, ErrArgument, "a KMSMasterKeyID has at most %d characters of ASCII, without spaces", maxKeyIDBytes)
+	}
+	return nil
+}
+
+var encryption = &definition[*Encryption, struct{}]{
+	about: About{Name: "encryption", Title: "A default for encryption", Level: feature.Replicas},
+	in:    func(s *Settings) **Encryption { return &s.Encryption },
+	valid: (*Encryption).validate,
+}

@@ -1,0 +1,54 @@
+package process
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// The wait before a key service is asked again doubles, up to a bound.
+const firstUnlockWait, longestUnlockWait = time.Second, 30 * time.Second
+
+// Unlock gives a mirror the root keys of its process, and returns their ids. A key service that
+// does not answer stops no start: the process stores nothing in plain meanwhile, and asks again.
+func Unlock(ctx context.Context, g *lifecycle.Group, m *control.Mirror, c keyservice.Config, log *slog.Logger) (ids []string, err error) {
+	lines, err := c.Lines()
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range lines {
+		ids = append(ids, l.ID.String())
+	}
+	unwrap := func(ctx context.Context) (all bool) {
+		lines = slices.Clone(lines)
+		for i, l := range lines {
+			if k, err := c.Unwrap(ctx, l); err != nil {
+				log.WarnContext(ctx, "key "+l.ID.String()+" is missing until the key service unwraps the key", "error", err)
+			} else {
+				lines[i].Key = &k
+			}
+		}
+		m.Unlock(lines)
+		return !slices.ContainsFunc(lines, func(l sealkey.Line) bool { return l.Key == nil })
+	}
+	if unwrap(ctx) {
+		return ids, nil
+	}
+	g.Go("key service", func(ctx context.Context) error {
+		for wait := firstUnlockWait; patience.Sleep(ctx, wait) == nil; wait = min(2*wait, longestUnlockWait) {
+			if unwrap(ctx) {
+				log.InfoContext(ctx, "the key service has unwrapped all root keys")
+				<-ctx.Done()
+			}
+		}
+		return nil
+	})
+	return ids, nil
+}
