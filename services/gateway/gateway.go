@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -46,7 +47,6 @@ type Config struct {
 	S3Addr         string          `env:"HANGAR_S3_ADDR" envDefault:":3900" desc:"Address of the S3 API"`
 	RootDomain     string          `env:"HANGAR_S3_ROOT_DOMAIN" desc:"Domain whose subdomains are buckets, such as .s3.example.org; empty allows path-style requests only"`
 	SignatureV2    bool            `env:"HANGAR_S3_SIGNATURE_V2" envDefault:"true" desc:"Accept S3 requests and links signed by AWS Signature Version 2, as many older programs make them"`
-	SealKey        string          `env:"HANGAR_SEAL_KEY" file:"true" desc:"Keys that gateways encrypt objects with before they store them, made by hangar seal key new: the first encrypts, all decrypt. Without one objects are stored as they are"`
 	Encrypted      bool            `env:"HANGAR_S3_DISKS_ENCRYPTED" envDefault:"false" desc:"Set this if all disks of the cluster are encrypted: S3 clients may then ask for x-amz-server-side-encryption: AES256, which is refused otherwise"`
 	ACLs           bool            `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Let access control lists, such as public-read, count in all buckets that are made from now on. Set it on gateways and admin processes"`
 	IgnoreACLs     bool            `env:"HANGAR_S3_IGNORE_ACLS" envDefault:"false" desc:"Accept access control lists, such as public-read, in all buckets that S3 clients make from now on, but let nobody in by them, as MinIO does. HANGAR_S3_ACLS wins"`
@@ -77,6 +77,9 @@ type Config struct {
 	OIDCClient     string          `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
 	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose rights a user gets"`
 	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"100663296" desc:"Memory for data that is read ahead from block nodes, in bytes or as 96MiB"`
+
+	// Seal is for process.Unlock: a gateway has the keys of its View.
+	Seal keyservice.Config
 }
 
 // Validate implements config.Validator.
@@ -161,11 +164,8 @@ func New(cfg Config, deps Deps) (*Gateway, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	seals, err := ringOf(cfg.SealKey)
-	if err != nil {
-		return nil, err
-	}
-	g := &Gateway{cfg: cfg, deps: deps, seals: seals, ready: make(chan struct{}), watch: watch.NewHub(deps.Bus)}
+	g := &Gateway{cfg: cfg, deps: deps, ready: make(chan struct{}), watch: watch.NewHub(deps.Bus)}
+	g.seals = seal.Follow(g.keys)
 	g.trace.Node, _ = os.Hostname() // it is for people
 	return g, nil
 }
@@ -208,10 +208,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch,
-	}
-	if g.seals != nil {
-		options.Unsealed = g.unsealed
+		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	server := httpd.New(httpd.Config{

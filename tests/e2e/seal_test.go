@@ -2,63 +2,112 @@ package e2e
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/klauspost/compress/zstd"
 
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// unfound fails the test if a file under dir holds one of the texts.
-func unfound(t *testing.T, dir string, texts ...string) {
-	t.Helper()
-	files := 0
-	must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+// holds returns an error for each file under dir that holds one of the texts: as it is or in
+// Base64, and in a backup once the file is unpacked.
+func holds(dir string, texts ...string) error {
+	unpack, err := zstd.NewReader(nil)
+	if err != nil {
+		return err
+	}
+	defer unpack.Close()
+	files, found := 0, error(nil)
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
 		files++
 		b, err := os.ReadFile(path)
+		if err == nil && filepath.Ext(path) == ".zst" {
+			b, err = unpack.DecodeAll(b, nil)
+		}
 		for _, text := range texts {
-			if bytes.Contains(b, []byte(text)) {
-				t.Errorf("%q is in %s", text, path)
+			if slices.ContainsFunc(spellings(text), func(s string) bool { return bytes.Contains(b, []byte(s)) }) {
+				found = errors.Join(found, fmt.Errorf("%q is in %s", text, path))
 			}
 		}
 		return err
-	}))
+	})
 	if files == 0 {
-		t.Errorf("there is nothing in %s", dir)
+		return errors.New("there is nothing in " + dir)
+	}
+	return errors.Join(err, found)
+}
+
+// spellings are a text, and what Base64 makes of the text wherever the text begins.
+func spellings(text string) []string {
+	all := []string{text}
+	for skip := range 3 {
+		all = append(all, base64.StdEncoding.EncodeToString([]byte(text[skip:skip+(len(text)-skip)/3*3])))
+	}
+	return all
+}
+
+// unfound fails the test if a file under dir holds one of the texts.
+func unfound(t *testing.T, dir string, texts ...string) {
+	t.Helper()
+	if err := holds(dir, texts...); err != nil {
+		t.Error(err)
 	}
 }
 
-// TestStolenDisks: what clients store, and say of it, is nowhere on the disks of storage
-// nodes, nor is the key.
+// TestStolenDisks: what clients store and say of it, secret keys, tokens and the root key are
+// nowhere on the disks of storage nodes and NATS, in an export or in a backup.
 func TestStolenDisks(t *testing.T) {
-	home := t.TempDir()
-	file := filepath.Join(home, "seal.key")
-	harness.Command(t, os.Environ(), harness.Bin(t, "hangar"), "seal", "key", "new", file)
-	key, err := os.ReadFile(file)
-	must(t, err)
-	lines := strings.Split(strings.TrimSpace(string(key)), "\n")
-	const mark = "nobody else may read this"
+	home, ctx := t.TempDir(), testContext(t, 3*time.Minute)
+	file, place := filepath.Join(home, "seal.key"), filepath.Join(home, "backup")
+	root := addRootKey(t, file)
+	const mark, visible = "nobody else may read this", "a name that stays readable"
 	c := harness.StartClusterOf(t, filepath.Dir(harness.Bin(t, "hangar")), []string{"HANGAR_SEAL_KEY_FILE=" + file}, "--meta", "1", "--blocks", "1", "--gateways", "1", "--replication-factor", "1")
 	env := harness.ClientEnv(home, c.S3[0])
 	python(t, "testdata/boto3_seal.py", append(env, "BUCKET="+harness.Bucket, "CONTENT="+mark)...)
 	large, back := filepath.Join(home, "large"), filepath.Join(home, "back")
 	writeFile(t, large, append([]byte(strings.Repeat(mark+"\n", 1000)), content(7, 9<<20)...))
 	object := "s3://" + harness.Bucket + "/aws"
-	harness.Command(t, env, "aws", "--endpoint-url", c.S3[0], "s3", "cp", "--no-progress", "--sse", "AES256", large, object)
+	harness.Command(t, env, "aws", "--endpoint-url", c.S3[0], "s3", "cp", "--no-progress", "--sse", "aws:kms", large, object)
 	harness.Command(t, env, "aws", "--endpoint-url", c.S3[0], "s3", "cp", "--no-progress", object, back)
 	same(t, large, back)
+	_, err := harness.SDK(c.S3[0]).PutObject(ctx, &s3.PutObjectInput{
+		Bucket: aws.String(harness.Bucket), Key: aws.String(visible), Tagging: aws.String(url.Values{mark: {mark}}.Encode()),
+	})
+	must(t, err)
+	items := itemsOf(t, c.K2V[0], harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey})
+	must(t, items.InsertItem(ctx, "p", "small", "", []byte(mark)))
+	must(t, items.InsertItem(ctx, "p", "large", "", []byte(strings.Repeat(mark, 1000))))
+	var first, renewed struct{ AccessKeyID, SecretAccessKey string }
+	var token struct{ SecretToken string }
+	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateKey", map[string]any{"name": "app"}, &first))
+	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/RenewKey?id="+first.AccessKeyID, map[string]any{}, &renewed))
+	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateAdminToken", map[string]any{"name": "app", "scope": []string{"*"}}, &token))
+	harness.Command(t, []string{"HANGAR_ADMIN_ENDPOINT=" + c.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, harness.Bin(t, "hangar"), "backup", place, "--new")
 	c.Stop()
-	unfound(t, c.Dir, mark, "text/secret", lines[len(lines)-1])
+	// These tell the command line on this machine how to reach the development cluster.
+	must(t, errors.Join(os.Remove(filepath.Join(c.Dir, "credentials.json")), os.Remove(filepath.Join(c.Dir, "cluster.json"))))
+	for _, dir := range []string{c.Dir, place} {
+		unfound(t, dir, mark, "text/secret", root.text, harness.SecretKey, first.SecretAccessKey, renewed.SecretAccessKey, token.SecretToken)
+		if holds(dir, visible) == nil || holds(dir, first.AccessKeyID) == nil {
+			t.Errorf("the search of %s does not find what is there", dir)
+		}
+	}
 }
 
 // TestMissingSealKey: a server gets a key while it has objects, loses it and gets it back.
@@ -103,6 +152,7 @@ func TestMissingSealKey(t *testing.T) {
 		}
 		return nil
 	})
+	awaitSealed(t, s.Admin)
 
 	s.Env = without
 	s.Stop()
@@ -116,12 +166,13 @@ func TestMissingSealKey(t *testing.T) {
 	if !strings.Contains(s.Output(), "key "+id+" is missing") {
 		t.Errorf("the start does not name key %s:\n%s", id, s.Output())
 	}
-	put("later", "without a key")
-	holds("plain", "before")
+	if _, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("later")}); code(err) != "KMS.NotFoundException" {
+		t.Errorf("a write without the key: %v", err)
+	}
 
 	s.Env = append(without[:len(without):len(without)], "HANGAR_SEAL_KEY_FILE="+file)
 	s.Stop()
 	s.Restart()
 	holds("sealed", "with the key")
-	holds("later", "without a key")
+	holds("plain", "before")
 }

@@ -155,6 +155,8 @@ type Bucket struct {
 	// Guarded says that no object is written any more without a look at what is there:
 	// before Versioning is set for the first time, that must be so everywhere.
 	Guarded bool `json:"guarded,omitempty"`
+	// RuleTags are kept up by the Store.
+	RuleTags []RuleTag `json:"ruleTags,omitempty"`
 	setting.Settings
 }
 

@@ -15,7 +15,7 @@ func TestKeysComeBack(t *testing.T) {
 		a.Text() + "\n" + b.Text() + "\n", a.Text() + "," + b.Text(), "# for people: 1\r\n\r\n" + typed + "\r\n  " + b.Text(),
 	} {
 		keys, err := sealkey.Parse(text)
-		if err != nil || len(keys) != 2 || keys[0] != a || keys[1] != b {
+		if err != nil || len(keys) != 2 || *keys[0].Key != a || *keys[1].Key != b {
 			t.Errorf("%d keys came back, %v", len(keys), err)
 		}
 	}

@@ -33,12 +33,13 @@ type Settings struct {
 	Ownership         Ownership          `json:"ownership,omitempty"`
 	ACL               ACL                `json:"acl,omitempty"`
 	Location          Location           `json:"location,omitempty"`
+	Encryption        *Encryption        `json:"encryption,omitempty"`
 	StaleReads        StaleReads         `json:"staleReads,omitempty"`
 	Notifications     Notifications      `json:"notifications,omitempty"`
 }
 
 // kinds are all settings there are. One that needs another comes after it.
-var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, staleReads, notifications}
+var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications}
 
 // What S3 calls that which is wrong. They are wrapped in a *fault.Error of kind
 // Invalid; test with errors.Is. Without any it is an invalid request.

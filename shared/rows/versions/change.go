@@ -235,6 +235,29 @@ func (c *Change) Alter(n record.VersionName, f func(*record.Attributes) error) e
 	return c.change(n, func(leaf *page, i int) { leaf.versions[i].Attributes = now })
 }
 
+// Recast gives a version another stored form of the same content; its attributes stay. If the
+// form has the version's inner id, the caller has replaced the row of content. Errors:
+// ErrNoSuchVersion.
+func (c *Change) Recast(n record.VersionName, head record.ObjectHead, content []byte) error {
+	found, err := c.Find(n)
+	if err != nil {
+		return err
+	}
+	n, head.Attributes = found.Name(), found.Attributes
+	if found.Apart && head.Version != found.Version {
+		c.writes = append(c.writes, newRow{record.ContentOf(c.at.Bucket, c.at.Key, head.Version), record.NewContent(c.s.Now(), &head, content)})
+		c.obsolete = append(c.obsolete, record.ContentOf(c.at.Bucket, c.at.Key, found.Version))
+	}
+	if found == c.Latest() {
+		c.object.Content = content
+	}
+	if found == c.Latest() || indexOf(c.object.Recent, n) >= 0 {
+		*found = head
+		return nil
+	}
+	return c.change(n, func(leaf *page, i int) { leaf.versions[i] = head })
+}
+
 // promote makes the newest of the other versions the latest one.
 func (c *Change) promote() error {
 	if err := c.unfold(); err != nil || len(c.object.Recent) == 0 {

@@ -70,7 +70,7 @@ rule = s3.get_bucket_encryption(Bucket=B)["ServerSideEncryptionConfiguration"]
 check(rule["Rules"][0]["ApplyServerSideEncryptionByDefault"], {"SSEAlgorithm": "AES256"})
 s3.put_bucket_encryption(Bucket=B, ServerSideEncryptionConfiguration=rule)
 s3.delete_bucket_encryption(Bucket=B)
-check(code(s3.put_object, Bucket=B, Key="kms", Body=SMALL, ServerSideEncryption="aws:kms"), (501, "NotImplemented"))
+check(code(s3.put_object, Bucket=B, Key="kms", Body=SMALL, ServerSideEncryption="aws:kms"), None)
 
 # Policies can demand the header.
 deny = '{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::%s/*","Condition":{"StringNotEquals":{"s3:x-amz-server-side-encryption":"AES256"}}}]}'

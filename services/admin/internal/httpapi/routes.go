@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"reflect"
+	"slices"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/google/jsonschema-go/jsonschema"
@@ -57,7 +58,7 @@ const (
 
 // operations is the API under /v2/.
 func operations() []operation {
-	return []operation{
+	return slices.Concat([]operation{
 		read("GetClusterHealth", tagCluster, "How many nodes and partitions are within reach.", getClusterHealth),
 		read("GetClusterStatus", tagCluster, "The nodes of the cluster and their roles.", getClusterStatus),
 		read("GetClusterStatistics", tagCluster, "What the cluster holds and how much room is left.", getClusterStatistics),
@@ -139,7 +140,7 @@ func operations() []operation {
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
 		large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...)),
 		write("ReferenceBlocks", tagBackup, "Keeps blocks for an object too, if all of them are there.", referenceBlocks),
-	}
+	}, sealOperations())
 }
 
 // special are the operations outside of /v2/.

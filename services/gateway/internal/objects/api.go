@@ -126,6 +126,8 @@ type Metadata struct {
 	// Seal is set of content that Hangar sealed, as long as it is not opened. It is made
 	// here too.
 	Seal string
+	// KeyName is the named key that seals the content, or is to; empty for the root key.
+	KeyName string
 }
 
 // Encrypted reports whether nobody but who has the client's key can read the content.
@@ -368,8 +370,9 @@ type PartInfo struct {
 	ETag     string
 	Modified time.Time
 	Checksum Checksum
-	// Sealed is as in Info.
-	Sealed bool
+	// Sealed is as in Info, KeyName as in Metadata.
+	Sealed  bool
+	KeyName string
 }
 
 // CompletePart is a part as named by the client in CompleteMultipartUpload.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
@@ -50,14 +51,10 @@ type Attributes struct {
 	Readers   Readers
 }
 
-func attributesOf(a record.Attributes) Attributes {
-	return Attributes{Tags: a.Tags.List(), Retention: a.Retention, Hold: a.Hold, Readers: a.Readers}
-}
-
 // stored is how the attributes of a new object are kept. Errors: those of
 // Config.Attributes.
-func (s *Service) stored(a Attributes) (record.Attributes, error) {
-	tags, err := record.PackTags(a.Tags)
+func (s *Service) stored(b object.BucketID, a Attributes) (record.Attributes, error) {
+	tags, err := s.packTags(b, a.Tags)
 	r := record.Attributes{Tags: tags, Retention: a.Retention, Hold: s.legalHold(a.Hold), Readers: a.Readers}
 	if err == nil && r != (record.Attributes{}) && s.cfg.Attributes != nil {
 		err = s.cfg.Attributes()
@@ -100,6 +97,13 @@ func (s *Service) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 	if to.Hold != nil {
 		to.Hold = new(s.legalHold(*to.Hold))
 	}
+	var tags record.Tags
+	if to.Tags != nil {
+		var err error
+		if tags, err = s.packTags(at.Bucket, *to.Tags); err != nil {
+			return Info{}, err
+		}
+	}
 	leave, err := s.admit(at.Bucket)
 	if err != nil {
 		return Info{}, err
@@ -113,7 +117,7 @@ func (s *Service) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 		}
 		head = *found
 		return c.Alter(head.Name(), func(a *record.Attributes) error {
-			err := to.apply(a, s.now())
+			err := to.apply(a, tags, s.now())
 			s.stamp(at, a, to)
 			head.Attributes = *a
 			return err
@@ -145,11 +149,10 @@ func altered(c *versions.Change, at Location) (*record.ObjectHead, error) {
 	return head, nil
 }
 
-func (to Alteration) apply(a *record.Attributes, now time.Time) (err error) {
+// apply alters a. tags are to.Tags as rows hold them.
+func (to Alteration) apply(a *record.Attributes, tags record.Tags, now time.Time) error {
 	if to.Tags != nil {
-		if a.Tags, err = record.PackTags(*to.Tags); err != nil {
-			return err
-		}
+		a.Tags = tags
 	}
 	if to.Hold != nil {
 		a.Hold = *to.Hold

@@ -69,7 +69,7 @@ func (s *Service) headInfo(at Location, h record.ObjectHead) Info {
 		info.Checksum.Parts = h.Parts
 	}
 	info.Metadata.StorageClass = h.StorageClass
-	info.Attributes = Attributes{Tags: h.Tags.List(), Retention: h.Retention, Hold: h.Hold, Readers: h.Readers}
+	info.Attributes, _ = s.attributesOf(at.Bucket, h.Attributes) // nor tags; who needs them comes by findBy
 	return info
 }
 
@@ -77,6 +77,9 @@ func (s *Service) headInfo(at Location, h record.ObjectHead) Info {
 func (s *Service) fullInfo(at Location, h record.ObjectHead, b record.ObjectBody) Info {
 	info := s.headInfo(at, h)
 	info.Metadata = Metadata(b.Metadata)
+	if b.Metadata.Seal != "" {
+		info.Metadata.KeyName = s.cfg.Seals.NameOf(b.Metadata.Seal)
+	}
 	info.Checksum.Value = b.Checksum
 	return info
 }

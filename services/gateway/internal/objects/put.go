@@ -147,7 +147,7 @@ func (s *Service) newHead(in PutInput, c cipher, v object.VersionID, size int64)
 	if err != nil {
 		return record.ObjectHead{}, sum, err
 	}
-	attributes, err := s.stored(in.Attributes)
+	attributes, err := s.stored(in.Bucket, in.Attributes)
 	head := record.ObjectHead{
 		Attributes:   attributes,
 		Version:      v,

@@ -106,7 +106,7 @@ func (s *Service) putReplica(ctx context.Context, in PutInput) (Info, error) {
 	if !copied && !fault.Is(refusal, fault.QuotaExceeded) {
 		return info, refusal
 	}
-	attributes, err := s.stored(in.Attributes)
+	attributes, err := s.stored(in.Bucket, in.Attributes)
 	if err != nil {
 		return Info{}, err
 	}
@@ -210,7 +210,7 @@ func (s *Service) AlterReplica(ctx context.Context, at Location, r Replica, with
 	if err := s.takesReplicas(at); err != nil {
 		return Info{}, err
 	}
-	theirs, err := s.stored(with)
+	theirs, err := s.stored(at.Bucket, with)
 	if err != nil {
 		return Info{}, err
 	}

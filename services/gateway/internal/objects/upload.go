@@ -35,7 +35,7 @@ func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (objec
 	if err != nil {
 		return object.VersionID{}, err
 	}
-	attributes, err := s.stored(in.Attributes)
+	attributes, err := s.stored(in.Bucket, in.Attributes)
 	if err != nil {
 		return object.VersionID{}, err
 	}
@@ -134,7 +134,11 @@ func (s *Service) Begun(ctx context.Context, at Location, id object.VersionID) (
 	if err == nil {
 		m, err = s.unsealMetadata(at, id, m)
 	}
-	return Begun{head.Started, Metadata(m), attributesOf(a)}, err
+	if err != nil {
+		return out, err
+	}
+	attributes, err := s.attributesOf(at.Bucket, a)
+	return Begun{head.Started, Metadata(m), attributes}, err
 }
 
 // beginning is upload for who asks again later: what is remembered of an upload never
@@ -197,7 +201,7 @@ func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err
 	}
 	as.show(&part.MD5, part.Manifest.ID, nil)
 	info := partInfo(in.Number, part)
-	info.Checksum, info.Sealed = in.Body.Checksum(), as.ours
+	info.Checksum, info.Sealed, info.KeyName = in.Body.Checksum(), as.ours, as.keyName
 	return info, nil
 }
 

@@ -154,7 +154,7 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 	if in.Attributes, err = a.attributes(c); err != nil {
 		return nil, err
 	}
-	c.sealed.Store(c.secret == nil && a.seals()) // which an early answer tells too
+	c.noteSeal(c.secret == nil && a.seals(), c.keyName()) // which an early answer tells too
 	return a.eventually(c, func(ctx context.Context) (*httpd.Response, error) {
 		info, err := a.Store.Copy(ctx, in)
 		if err != nil {

@@ -31,6 +31,9 @@ var ErrKeyless = fail(notImplemented, "This store has no key to encrypt with. It
 func (a *API) checkEncryption(h sigv4.Headers) error {
 	asked, _ := h.Get(hdrEncryption)
 	if key, _ := h.Get(hdrKMSKey); key != "" && asked != setting.KMS {
+		if err := a.namesKeys(); err != nil {
+			return err
+		}
 		return failWith(invalidArgument, "Server Side Encryption with AWS KMS managed key requires HTTP header x-amz-server-side-encryption : aws:kms",
 			"ArgumentName", hdrEncryption)
 	}

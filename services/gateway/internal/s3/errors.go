@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/seal"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -110,6 +111,8 @@ var sentinels = []webapi.Sentinel{
 	{objects.ErrBadDigest, badDigest},
 	{objects.ErrLocked, locked},
 	{objects.ErrOtherVersion, replicaConflict},
+	{sealkey.ErrUnknown, code("KMS.NotFoundException", http.StatusBadRequest, "There is no such key.")},
+	{sealkey.ErrRetired, code("KMS.DisabledException", http.StatusBadRequest, "The key is retired.")},
 	{seal.ErrNoKey, code("KMS.NotFoundException", http.StatusBadRequest, "A key is missing that the object is encrypted with.")},
 }
 

@@ -42,7 +42,7 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sealed.Store(c.secret == nil && a.seals())
+	c.noteSeal(c.secret == nil && a.seals(), c.keyName())
 	x := newXML()
 	x.root("InitiateMultipartUploadResult")
 	x.el("Bucket", c.at.bucket)
@@ -86,7 +86,7 @@ func (a *API) uploadPart(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, c.digestAsItCame(err)
 	}
-	c.sealed.Store(part.Sealed)
+	c.noteSeal(part.Sealed, part.KeyName)
 	resp := c.response(http.StatusOK, 3)
 	resp.Set(hdrETag, quote(part.ETag))
 	setSum(resp, part.Checksum, false)
@@ -129,7 +129,7 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 		if err != nil {
 			return nil, ofMarker(err)
 		}
-		c.sealed.Store(part.Sealed)
+		c.noteSeal(part.Sealed, part.KeyName)
 		x := newXML()
 		x.root("CopyPartResult")
 		x.time("LastModified", part.Modified)
@@ -264,7 +264,7 @@ func (r *request) wholeSize() (int64, error) {
 
 func completed(c *call, info *objects.Info) *httpd.Response {
 	c.hidden.Store(info.Metadata.Encrypted())
-	c.sealed.Store(info.Sealed)
+	c.noteSeal(info.Sealed, info.Metadata.KeyName)
 	x := newXML()
 	x.root("CompleteMultipartUploadResult")
 	x.el("Location", c.address())

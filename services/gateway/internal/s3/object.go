@@ -84,7 +84,7 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.sealed.Store(info.Sealed)
+	c.noteSeal(info.Sealed, info.Metadata.KeyName)
 	resp := c.response(http.StatusOK, 6)
 	resp.Set(hdrETag, quote(info.ETag))
 	resp.Set(hdrVersion, info.VersionID)
@@ -127,7 +127,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	if err != nil {
 		return nil, c.readFailed(err, &info)
 	}
-	c.sealed.Store(info.Sealed)
+	c.noteSeal(info.Sealed, info.Metadata.KeyName)
 	resp := c.response(http.StatusOK, 9+len(info.Metadata.User))
 	describeObject(resp, &info)
 	c.tellExpiry(resp, &info)

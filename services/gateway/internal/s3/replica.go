@@ -158,7 +158,7 @@ func (a *API) alterReplica(c *call, r *objects.Replica) (*httpd.Response, error)
 	if err != nil {
 		return nil, ofMarker(err)
 	}
-	c.sealed.Store(info.Sealed)
+	c.noteSeal(info.Sealed, info.Metadata.KeyName)
 	return copyResult(c, &info), nil
 }
 

@@ -37,6 +37,9 @@ func (v *Verifier) secret(c *claim) (secret string, known bool, err error) {
 	if fault.Is(err, fault.NotFound) || err == nil && secret == "" {
 		return "", false, nil
 	}
+	if fault.Is(err, fault.Invalid) {
+		return "", false, err // its message is for the client
+	}
 	if err != nil {
 		return "", false, fault.Wrap(fault.KindOf(err), err, "looking up the access key")
 	}

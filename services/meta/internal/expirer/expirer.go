@@ -230,7 +230,7 @@ func (e *Expirer) judge(b *control.Bucket, row *table.LiveRow) (act func(context
 	}
 	var due []record.VersionName
 	mark := false
-	switch latest, now := describe(row.Key.Key, &head), e.Versions.Now(); {
+	switch latest, now := describe(b, row.Key.Key, &head), e.Versions.Now(); {
 	case head.Marker && others == 0 && expiry.Marker(b.Lifecycle, latest).Passed(now):
 		due = append(due, head.Name())
 	case head.Marker || !expiry.Current(b.Lifecycle, latest).Passed(now):
@@ -249,7 +249,7 @@ func (e *Expirer) judge(b *control.Bucket, row *table.LiveRow) (act func(context
 			if len(b.Notifications) > 0 {
 				most = mostTold
 			}
-			past, err := e.noncurrent(ctx, b.Lifecycle, row.Key, most)
+			past, err := e.noncurrent(ctx, b, row.Key, most)
 			if err != nil {
 				return false, err
 			}
@@ -285,16 +285,21 @@ func remove(c *versions.Change, due []record.VersionName) error {
 	return nil
 }
 
-func describe(key string, h *record.ObjectHead) *expiry.Version {
+// describe is a version as rules see it. Of sealed tags it has those that a rule asks for.
+func describe(b *control.Bucket, key string, h *record.ObjectHead) *expiry.Version {
 	v := &expiry.Version{Key: key, Size: h.Size, Modified: h.Modified}
 	for _, t := range h.Tags.List() {
-		v.Tags = append(v.Tags, setting.Tag(t))
+		if t.Key != "" {
+			v.Tags = append(v.Tags, setting.Tag(t))
+		} else if opened, ok := b.RuleTagOf(t.Value); ok {
+			v.Tags = append(v.Tags, opened)
+		}
 	}
 	return v
 }
 
 // noncurrent lists the versions that are due of those that are not the latest, up to a number.
-func (e *Expirer) noncurrent(ctx context.Context, rules setting.Lifecycle, row metaapi.RowKey, most int) (due []record.VersionName, err error) {
+func (e *Expirer) noncurrent(ctx context.Context, b *control.Bucket, row metaapi.RowKey, most int) (due []record.VersionName, err error) {
 	at, now := versions.Location{Bucket: row.Bucket, Key: row.Key}, e.Versions.Now()
 	var after *record.VersionName
 	var since time.Time // when the version before took its place, in the order of the list
@@ -304,7 +309,7 @@ func (e *Expirer) noncurrent(ctx context.Context, rules setting.Lifecycle, row m
 			return nil, err
 		}
 		for i := range page {
-			if h := &page[i]; n >= 0 && len(due) < most && expiry.Noncurrent(rules, describe(at.Key, h), since, n).Passed(now) {
+			if h := &page[i]; n >= 0 && len(due) < most && expiry.Noncurrent(b.Lifecycle, describe(b, at.Key, h), since, n).Passed(now) {
 				if versions.Locked(h, now) {
 					e.Locked.Add(1)
 				} else {

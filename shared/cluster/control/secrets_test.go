@@ -1,0 +1,194 @@
+package control
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/setting"
+)
+
+// keyed is the store and mirror of a process with root keys, in a cluster that is born.
+func (b *broker) keyed(o MirrorOptions, roots ...sealkey.Key) (*Store, *Mirror) {
+	b.t.Helper()
+	m := b.mirror(o)
+	unlock(m, roots...)
+	s := must[*Store](b.t)(OpenStore(ctx(b.t), b.connect(), StoreOptions{Mirror: m}))
+	if _, _, err := s.CreateCluster(ctx(b.t), Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
+		b.t.Fatal(err)
+	}
+	b.sync(s, m)
+	return s, m
+}
+
+func unlock(m *Mirror, roots ...sealkey.Key) {
+	var lines []sealkey.Line
+	for _, k := range roots {
+		lines = append(lines, sealkey.Line{ID: k.ID(), Key: &k})
+	}
+	m.Unlock(lines)
+}
+
+func newKey(t *testing.T, s *Store) *Key {
+	t.Helper()
+	k, _, err := s.CreateKey(ctx(t), Key{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// holding lists the files under dir that hold a text.
+func holding(dir, text string) (files []string) {
+	filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+		if b, _ := os.ReadFile(path); bytes.Contains(b, []byte(text)) {
+			files = append(files, path)
+		}
+		return nil
+	})
+	return files
+}
+
+func TestSecretsAreSealedFromBirth(t *testing.T) {
+	b, root := startBroker(t), sealkey.New()
+	s, m := b.keyed(MirrorOptions{}, root)
+	first := newKey(t, s)
+	renewed, _, err := s.RenewKey(ctx(t), first.ID, time.Now(), time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := b.sync(s, m)
+	if k := v.Key(first.ID); k.Secret != renewed.Secret || k.Former.Secret != first.Secret || v.Keys()[0].Secret != k.Secret {
+		t.Errorf("the secrets do not come back: %+v", k)
+	}
+	if found := append(holding(b.dir, first.Secret), holding(b.dir, renewed.Secret)...); found != nil || holding(b.dir, first.ID) == nil {
+		t.Errorf("secrets are in %v", found)
+	}
+	record, _ := get(v.records, keyOfKey(first.ID))
+	if levelOf(record.value()) != feature.Replicas {
+		t.Errorf("older processes would take the ciphertext for the secret: %s", record.value())
+	}
+
+	keyless, blind := b.keyed(MirrorOptions{})
+	k := blind.View().Key(first.ID)
+	if err := blind.View().CheckSecret(k.Secret); !errors.Is(err, sealkey.ErrMissing) || !strings.Contains(err.Error(), root.ID().String()) {
+		t.Errorf("without the key: %v", err)
+	}
+	if again := blind.View().Keys()[0]; again.Secret == k.Secret || blind.View().SessionSecret(&Token{}) != "" {
+		t.Error("what stands for a secret can be guessed")
+	}
+	if _, _, err := keyless.CreateKey(ctx(t), Key{}); !errors.Is(err, sealkey.ErrMissing) {
+		t.Errorf("a process without the key stores a secret: %v", err)
+	}
+	if _, _, err := keyless.UpdateKey(ctx(t), first.ID, func(k *Key) error { k.Name = "renamed"; return nil }); err != nil {
+		t.Fatal(err)
+	}
+	unlock(blind, root)
+	if k := b.sync(keyless, blind).Key(first.ID); k.Name != "renamed" || k.Secret != renewed.Secret || k.Former.Secret != first.Secret {
+		t.Errorf("a process without the key has damaged the record: %+v", k)
+	}
+}
+
+func TestASealedSecretOpensForItsRecordOnly(t *testing.T) {
+	b := startBroker(t)
+	s, m := b.keyed(MirrorOptions{}, sealkey.New())
+	mine, other := newKey(t, s), newKey(t, s)
+	from, to := must[entry](t)(s.read(ctx(t), keyOfKey(mine.ID))), must[entry](t)(s.read(ctx(t), keyOfKey(other.ID)))
+	must[Revision](t)(s.write(ctx(t), keyOfKey(other.ID), entry{value: bytes.ReplaceAll(from.value, []byte(mine.ID), []byte(other.ID))}, to.rev))
+	if v := b.sync(s, m); v.CheckSecret(v.Key(other.ID).Secret) == nil {
+		t.Error("a secret was moved to another key")
+	}
+}
+
+func TestOldSecretsAreWashedOff(t *testing.T) {
+	b, dir := startBrokerThat(t, true), t.TempDir()
+	file := filepath.Join(dir, "control.export")
+	s, m := b.keyed(MirrorOptions{PersistTo: file})
+	kept, deleted := newKey(t, s), newKey(t, s)
+	must[Revision](t)(s.DeleteKey(ctx(t), b.sync(s, m), deleted.ID))
+	if err := os.WriteFile(file+".1", []byte(kept.Secret), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	unlock(m, sealkey.New())
+	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
+	if err := s.Wash(ctx(t)); err == nil || !m.View().Seals().Stored().Stained {
+		t.Error("a wash ended although a secret is in plain")
+	}
+	if n := must[int](t)(s.SealRecords(ctx(t), b.sync(s, m))); n != 1 {
+		t.Errorf("%d records were sealed", n)
+	}
+	if err := s.Wash(ctx(t)); err != nil {
+		t.Fatal(err)
+	}
+	for wait := ctx(t); ; time.Sleep(50 * time.Millisecond) { // polls the files of NATS and of the mirror
+		var found []string
+		for _, secret := range []string{kept.Secret, deleted.Secret} {
+			found = append(append(found, holding(b.dir, secret)...), holding(dir, secret)...)
+		}
+		if found == nil {
+			break
+		}
+		if wait.Err() != nil {
+			t.Fatalf("secrets are in %v", found)
+		}
+	}
+	b.restart()
+	v := b.sync(s, m)
+	if was := must[bool](t)(s.WasKey(ctx(t), deleted.ID)); !was || v.Key(kept.ID).Secret != kept.Secret || v.Cluster.ID != "c" || m.Doubt() != nil {
+		t.Errorf("the wash has changed something: %v", m.Doubt())
+	}
+}
+
+func TestSecretsOfABackup(t *testing.T) {
+	root := sealkey.New()
+	backupOf := func(roots ...sealkey.Key) (*Key, []Record) {
+		b := startBrokerThat(t, true)
+		s, m := b.keyed(MirrorOptions{}, roots...)
+		k := newKey(t, s)
+		b.sync(s, m)
+		return k, must[[]Record](t)(m.Portable())
+	}
+	b := startBrokerThat(t, true)
+	s, m := b.keyed(MirrorOptions{}, root)
+	for _, roots := range [][]sealkey.Key{nil, {root}} {
+		k, records := backupOf(roots...)
+		for range 2 {
+			if done := must[Adopted](t)(s.Adopt(ctx(t), records, false)); done.Kept != nil {
+				t.Errorf("records differ from themselves: %+v", done.Kept)
+			}
+		}
+		if got := b.sync(s, m).Key(k.ID); got.Secret != k.Secret || holding(b.dir, k.Secret) != nil {
+			t.Errorf("with %d keys the secret is lost, or in plain", len(roots))
+		}
+	}
+}
+
+func TestRulesKnowTheirSealedTags(t *testing.T) {
+	b := startBrokerThat(t, true)
+	s, m := b.keyed(MirrorOptions{})
+	tag := setting.Tag{Key: "k", Value: "v"}
+	rule := setting.LifecycleRule{Enabled: true, ExpireAfterDays: 1}
+	rule.Tags = []setting.Tag{tag}
+	made, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "photos", Settings: setting.Settings{Lifecycle: setting.Lifecycle{rule}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	unlock(m, sealkey.New())
+	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))
+	must[int](t)(s.SealRecords(ctx(t), b.sync(s, m)))
+	ring := b.sync(s, m).Seals()
+	_, node := b.keyed(MirrorOptions{})
+	for value, want := range map[string]bool{"v": true, "w": false} {
+		sealed := must[[]byte](t)(ring.SealTag(ring.Stored().Tags, made.ID, "k", value))
+		if got, ok := node.View().Bucket(made.ID).RuleTagOf(string(sealed)); ok != want || ok && got != tag {
+			t.Errorf("k=%s is %v, %t to a node without keys", value, got, ok)
+		}
+	}
+}

@@ -1,0 +1,261 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// rootKey is a root key as its file has it.
+type rootKey struct{ id, text string }
+
+// addRootKey makes a root key in a file.
+func addRootKey(t *testing.T, file string) rootKey {
+	t.Helper()
+	words := strings.Fields(harness.Command(t, os.Environ(), harness.Bin(t, "hangar"), "seal", "key", "new", file))
+	return rootKey{strings.TrimSuffix(words[3], "."), words[len(words)-1]}
+}
+
+func newRootKey(t *testing.T) string {
+	t.Helper()
+	return addRootKey(t, filepath.Join(t.TempDir(), "seal.key")).text
+}
+
+type sealStatus struct {
+	SecretsSealed bool
+	Obstacle      string
+	OldData       struct {
+		Finished     bool
+		Sealed, Left int64
+		Problem      string
+	}
+}
+
+// awaitSealed waits until secrets and old data are sealed.
+func awaitSealed(t *testing.T, admin string) (status sealStatus) {
+	t.Helper()
+	for ctx := testContext(t, 2*time.Minute); ; time.Sleep(100 * time.Millisecond) { // polls another process
+		err := harness.AdminCall(admin, http.MethodGet, "/v2/GetSealStatus", nil, &status)
+		if err == nil && status.SecretsSealed && status.OldData.Finished {
+			return status
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("not sealed: %+v, %v", status, err)
+		}
+	}
+}
+
+// restartWith starts a server anew with its first environment and more.
+func restartWith(s *harness.Server, first []string, more ...string) {
+	s.Stop()
+	s.Env = slices.Concat(first, more)
+	s.Restart()
+}
+
+// TestSealKeysChange: a store with data gets a root key, named keys and another root key, and
+// comes back from a backup with the newest root key alone.
+func TestSealKeysChange(t *testing.T) {
+	home := t.TempDir()
+	file, place := filepath.Join(home, "seal.key"), filepath.Join(home, "backup")
+	s, ctx := harness.Start(t), testContext(t, 5*time.Minute)
+	c, env := harness.SDK(s.S3), s.Env
+	fillStore(ctx, t, s, c)
+	other := makeKey(t, s, "other")
+	items := itemsOf(t, s.K2V, harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey})
+	must(t, items.InsertItem(ctx, "p", "s", "", []byte("an old item")))
+	want := everything(ctx, t, c, harness.Bucket)
+	if out := hangarOn(t, s, 0, "seal", "status"); !strings.Contains(out, "HANGAR_SEAL_KEY_FILE") {
+		t.Errorf("the status does not say what to do:\n%s", out)
+	}
+
+	first := addRootKey(t, file)
+	restartWith(s, env, "HANGAR_SEAL_KEY_FILE="+file)
+	if old := awaitSealed(t, s.Admin).OldData; old.Sealed <= int64(len(want)) {
+		t.Errorf("%d objects and an item, and %+v", len(want), old)
+	}
+	sameObjects(t, "sealed", everything(ctx, t, c, harness.Bucket), want)
+	eventually(ctx, t, "the old secret is gone", func() error { return holds(s.Dir, other.Secret) })
+
+	hangarOn(t, s, 0, "seal", "key", "create", "payroll")
+	python(t, "testdata/boto3_kms.py", append(harness.ClientEnv(home, s.S3), "BUCKET="+harness.Bucket)...)
+	hangarOn(t, s, 0, "seal", "key", "rotate", "payroll")
+	named := &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("rotated"), ServerSideEncryption: types.ServerSideEncryptionAwsKms, SSEKMSKeyId: aws.String("payroll")}
+	_, err := c.PutObject(ctx, named)
+	must(t, err)
+	hangarOn(t, s, 0, "seal", "key", "retire", "payroll")
+	if _, err := c.PutObject(ctx, named); code(err) != "KMS.DisabledException" {
+		t.Errorf("with a retired key: %v", err)
+	}
+	want = everything(ctx, t, c, harness.Bucket)
+
+	if out := hangarOn(t, s, 1, "seal", "key", "retire", first.id); !strings.Contains(out, "no other root key") {
+		t.Errorf("the only root key:\n%s", out)
+	}
+	second := addRootKey(t, file)
+	restartWith(s, env, "HANGAR_SEAL_KEY_FILE="+file)
+	hangarOn(t, s, 0, "seal", "key", "retire", first.id)
+	s.Kill() // whatever became of the secrets by now
+	s.Env = append(slices.Clone(env), "HANGAR_SEAL_KEY="+second.text)
+	s.Restart()
+	awaitSealed(t, s.Admin)
+	sameObjects(t, "without the first key", everything(ctx, t, c, harness.Bucket), want)
+	if out := hangarOn(t, s, 0, "seal", "key", "list"); strings.Count(out, "retired") != 2 || strings.Contains(out, "missing") {
+		t.Errorf("the keys:\n%s", out)
+	}
+
+	hangarOn(t, s, 0, "backup", place, "--new")
+	fresh := harness.Start(t, "HANGAR_SEAL_KEY="+second.text, "HANGAR_DEFAULT_BUCKET=unused")
+	hangarOn(t, fresh, 0, "restore", place)
+	sameObjects(t, "restored", everything(ctx, t, harness.SDK(fresh.S3), harness.Bucket), want)
+	_, err = harness.SDKWithKey(fresh.S3, other.ID, other.Secret).ListBuckets(ctx, &s3.ListBucketsInput{})
+	must(t, err)
+	item, err := itemsOf(t, fresh.K2V, harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey}).ReadItem(ctx, "p", "s")
+	if err != nil || !strings.Contains(fmt.Sprintf("%s", item.Values), "an old item") {
+		t.Errorf("the item: %v, %v", item, err)
+	}
+}
+
+// TestAllRootKeysAreLost: the store goes on with a new key, and the old one turns up.
+func TestAllRootKeysAreLost(t *testing.T) {
+	lost, young := newRootKey(t), newRootKey(t)
+	s, ctx := harness.Start(t, "HANGAR_SEAL_KEY="+lost), testContext(t, 2*time.Minute)
+	c, env := harness.SDK(s.S3), slices.DeleteFunc(slices.Clone(s.Env), func(e string) bool { return strings.HasPrefix(e, "HANGAR_SEAL") })
+	must(t, put(ctx, c, "old", []byte("old")))
+	restartWith(s, env, "HANGAR_SEAL_KEY="+young)
+	if err := put(ctx, c, "young", nil); code(err) != "KMS.NotFoundException" {
+		t.Errorf("with a wrong key: %v", err)
+	}
+	hangarOn(t, s, 0, "seal", "reset", "--yes")
+	restartWith(s, env, "HANGAR_SEAL_KEY="+young) // which sets the secret of the default key
+	must(t, put(ctx, c, "young", []byte("young")))
+	if _, err := get(ctx, c, "old"); code(err) != "KMS.NotFoundException" {
+		t.Errorf("without its key: %v", err)
+	}
+	restartWith(s, env, "HANGAR_SEAL_KEY="+young+","+lost)
+	for _, key := range []string{"old", "young"} {
+		if b, err := get(ctx, c, key); err != nil || string(b) != key {
+			t.Errorf("%s holds %q, %v", key, b, err)
+		}
+	}
+}
+
+// TestRulesSeeSealedTags: metadata nodes delete by tags that they cannot read.
+func TestRulesSeeSealedTags(t *testing.T) {
+	s, ctx := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t)), testContext(t, 2*time.Minute)
+	c, bucket, env := harness.SDK(s.S3), aws.String(harness.Bucket), s.Env
+	for key, tags := range map[string]string{"goes": "kind=log&a=b", "stays": "kind=diary"} {
+		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: &key, Tagging: &tags})
+		must(t, err)
+	}
+	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{
+		Status: types.ExpirationStatusEnabled, Expiration: &types.LifecycleExpiration{Days: aws.Int32(1)},
+		Filter: &types.LifecycleRuleFilter{Tag: &types.Tag{Key: aws.String("kind"), Value: aws.String("log")}},
+	}}}})
+	must(t, err)
+	s.Stop()
+	must(t, os.Remove(filepath.Join(s.Dir, "meta", "work.json"))) // it begins anew
+	restartWith(s, env, "HANGAR_TEST_CLOCK_OFFSET=49h")
+	eventually(ctx, t, "an object expires", func() error {
+		var info struct{ Objects int64 }
+		if s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info); info.Objects != 1 {
+			return fmt.Errorf("%d objects", info.Objects)
+		}
+		return nil
+	})
+	restartWith(s, env)
+	_, err = get(ctx, c, "stays")
+	must(t, err)
+}
+
+// TestRootKeyInVault runs with the real Vault or OpenBao that HANGAR_TEST_VAULT names.
+func TestRootKeyInVault(t *testing.T) {
+	program, err := exec.LookPath(os.Getenv("HANGAR_TEST_VAULT"))
+	if err != nil {
+		t.Skip("HANGAR_TEST_VAULT names no program vault or bao")
+	}
+	home, addr, ctx := t.TempDir(), harness.FreeAddr(t), testContext(t, 3*time.Minute)
+	vault := harness.Run(t, []string{"HOME=" + home}, program, "server", "-dev", "-dev-root-token-id=root", "-dev-no-store-token", "-dev-listen-address="+addr)
+	t.Cleanup(vault.Kill)
+	order := func(path string, in any) error {
+		body, _ := json.Marshal(in)
+		r, _ := http.NewRequest(http.MethodPost, "http://"+addr+"/v1/"+path, bytes.NewReader(body))
+		r.Header.Set("X-Vault-Token", "root")
+		answer, err := http.DefaultClient.Do(r)
+		if err == nil && answer.Body.Close() == nil && answer.StatusCode/100 != 2 {
+			err = fmt.Errorf("%s: %s", path, answer.Status)
+		}
+		return err
+	}
+	policy := func(text string) { must(t, order("sys/policies/acl/hangar", map[string]string{"policy": text})) }
+	const allowed = `path "transit/+/hangar" { capabilities = ["update"] }`
+	vault.AwaitHealthy("http://" + addr + "/v1/sys/health")
+	eventually(ctx, t, "Vault has a transit engine", func() error { return order("sys/mounts/transit", map[string]string{"type": "transit"}) })
+	must(t, order("transit/keys/hangar", struct{}{}))
+	policy(allowed)
+	must(t, order("auth/token/create", map[string]any{"id": "of-hangar", "policies": []string{"hangar"}}))
+
+	file, settings := filepath.Join(home, "seal.key"), []string{"HANGAR_SEAL_VAULT_ADDR=http://" + addr, "HANGAR_SEAL_VAULT_TOKEN=of-hangar"}
+	words := strings.Fields(harness.Command(t, settings, harness.Bin(t, "hangar"), "seal", "key", "new", file, "--vault", "hangar"))
+	paper := words[len(words)-1]
+	unfound(t, home, paper)
+	s := harness.Start(t, append(settings, "HANGAR_SEAL_KEY_FILE="+file)...)
+	c, env := harness.SDK(s.S3), s.Env
+	must(t, put(ctx, c, "k", []byte("content")))
+
+	must(t, order("transit/keys/hangar/rotate", struct{}{}))
+	writeFile(t, file, []byte(harness.Command(t, settings, harness.Bin(t, "hangar"), "seal", "key", "wrap", file, "--vault", "hangar")))
+	must(t, order("transit/keys/hangar/config", map[string]int{"min_decryption_version": 2}))
+	policy(`path "transit/+/hangar" { capabilities = ["deny"] }`)
+	restartWith(s, env)
+	if _, err := get(ctx, c, "k"); code(err) != "KMS.NotFoundException" || !strings.Contains(err.Error(), "key service") || !strings.Contains(s.Output(), "permission denied") {
+		t.Errorf("while Vault refuses: %v\n%s", err, s.Output())
+	}
+	policy(allowed)
+	eventually(ctx, t, "the key comes without a restart", func() error { _, err := get(ctx, c, "k"); return err })
+
+	vault.Kill()
+	restartWith(s, slices.DeleteFunc(slices.Clone(env), func(e string) bool { return strings.HasPrefix(e, "HANGAR_SEAL") }), "HANGAR_SEAL_KEY="+paper)
+	if b, err := get(ctx, c, "k"); err != nil || string(b) != "content" {
+		t.Errorf("with the key from paper: %q, %v", b, err)
+	}
+}
+
+// TestMCEncrypt: mc sets, shows and clears the default of a bucket, and names keys.
+func TestMCEncrypt(t *testing.T) {
+	onlyWithAllClients(t)
+	s, home := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t)), t.TempDir()
+	hangarOn(t, s, 0, "seal", "key", "create", "payroll")
+	file, at := filepath.Join(home, "file"), "h/"+harness.Bucket
+	writeFile(t, file, []byte("hello"))
+	env := append(harness.ClientEnv(home, s.S3), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
+	for _, c := range []struct{ want, args string }{
+		{"Added", "alias set h " + s.S3 + " " + harness.AccessKey + " " + harness.SecretKey},
+		{"success", "encrypt set sse-kms payroll " + at},
+		{"payroll", "encrypt info " + at},
+		{"", "cp " + file + " " + at + "/one"},
+		{"payroll", "stat " + at + "/one"},
+		{"success", "encrypt set sse-s3 " + at},
+		{"success", "encrypt clear " + at},
+		{"", "cp --enc-kms " + at + "/=payroll " + file + " " + at + "/two"},
+		{"payroll", "stat " + at + "/two"},
+		{"hello", "cat " + at + "/two"},
+	} {
+		if out := harness.Command(t, env, "mc", strings.Fields("--no-color "+c.args)...); !strings.Contains(out, c.want) {
+			t.Errorf("mc %s: %s, want %q in it", c.args, out, c.want)
+		}
+	}
+}
