@@ -16,10 +16,11 @@ import (
 // Rows and blocks may have different numbers of copies, and blocks a witness: see docs/adr/0041.
 
 const (
-	// A disk of the witness's zone is warned of with less than a share of 1/scantShare free, and
-	// less than scantBytes.
-	scantShare = 4
-	scantBytes = 10 << 30
+	// A disk in the witness's zone is warned of when, besides the usual reserve of a block node,
+	// less than 1/scantShare of it and less than scantBytes are free.
+	reserveBytes = 1 << 30
+	scantShare   = 4
+	scantBytes   = 10 << 30
 )
 
 // witnesses are the roles of that kind. A layout that was applied has one at most.
@@ -149,7 +150,7 @@ func (o *Ops) witnessWarnings(l *control.Layout) (warnings []string) {
 	witness, has := l.Blocks.FinalWitness()
 	for _, n := range o.fleet.Nodes() {
 		disk := cmp.Or(n.FileSystem, n.ID.String())
-		if !has || !n.Up || zones[n.ID] != zones[witness] || said[disk] || n.AvailableBytes >= min(n.TotalBytes/scantShare, scantBytes) {
+		if !has || !n.Up || zones[n.ID] != zones[witness] || said[disk] || n.AvailableBytes >= reserveBytes+min(n.TotalBytes/scantShare, scantBytes) {
 			continue
 		}
 		said[disk] = true

@@ -176,7 +176,7 @@ func (w *write) run(ctx context.Context, decided func(error)) {
 		case err != nil:
 			decided(err)
 			return
-		case q.hopeless() || patience.SleepAbout(ctx, retry) != nil:
+		case q.hopeless() || c.health.forsaken(q) || patience.SleepAbout(ctx, retry) != nil:
 			decided(q.err(w.what))
 			return
 		case c.moved(w.place.epoch):
@@ -246,7 +246,7 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 		case <-look.C:
 		}
 		if !q.reached() {
-			if len(flying) > 0 && len(q.open()) > len(flying) && c.health.stalled(flying, q.open(), w.block, to.once) {
+			if len(flying) > 0 && len(q.open()) > len(flying) && c.health.stalled(flying, q.open(), w.block, to.once) || c.health.forsaken(q) {
 				break
 			}
 			continue

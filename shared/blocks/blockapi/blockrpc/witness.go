@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -37,6 +38,20 @@ func (h *health) candidates(q *quorum) []object.NodeID {
 		return q.keepers(q.open())
 	}
 	return q.open()
+}
+
+// forsaken reports whether a write is not worth further waiting: the witness is full, and the
+// keepers that a quorum lacks are gone or have long been silent.
+func (h *health) forsaken(q *quorum) bool {
+	if !slices.ContainsFunc(q.standby, func(n object.NodeID) bool { return fault.Is(q.failed[n], fault.StorageFull) }) {
+		return false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !q.enough(slices.DeleteFunc(q.open(), func(n object.NodeID) bool {
+		r := h.record(n)
+		return r.gone && q.failed[n] != nil || !r.asked.IsZero() && time.Since(r.asked) > mostPatience && !r.gone
+	}))
 }
 
 // standby lists the witnesses of a block by the ring in force.

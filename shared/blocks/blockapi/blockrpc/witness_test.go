@@ -1,0 +1,31 @@
+package blockrpc_test
+
+import (
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/domain/fault"
+)
+
+// TestAFullWitnessRefusesAtOnce: a writer does not wait out its time for a keeper that is gone, and
+// writes go on as soon as that keeper is back.
+func TestAFullWitnessRefusesAtOnce(t *testing.T) {
+	c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: time.Hour})
+	keeper, witness := c.ids[1], c.ids[2]
+	ring := ringOf(c.ids, 3)
+	ring.Witness = witness
+	c.ring.Store(ring)
+	c.nodes[witness].Before(failing(fault.StorageFull))
+	for _, gone := range []bool{false, true, false} {
+		c.nodes[keeper].Before(nil)
+		if gone {
+			c.nodes[keeper].Before(failing(fault.Unavailable))
+		}
+		_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
+		if gone && !fault.Is(err, fault.StorageFull) || !gone && err != nil {
+			t.Fatalf("keeper gone: %v: %v", gone, err)
+		}
+	}
+}
