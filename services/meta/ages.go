@@ -28,6 +28,8 @@ const (
 	// agesGap is the least time between two questions for each other node, since all answer:
 	// in a large cluster rows grow older in longer steps.
 	agesGap = time.Second / 2
+	// agesRest is the longest time between two questions while there is nothing new.
+	agesRest = 2 * time.Minute
 )
 
 // agesSubject is where all metadata nodes hear the ages of each other. It is that of
@@ -40,6 +42,33 @@ var agesSubject = rpc.NodeSubject("meta", "digests", object.NodeID{})
 type others struct {
 	*Service
 	kept map[object.NodeID]nodeapi.Age // what is on the disk of what was heard of them
+	// calm is how things stood at the last question, if all answered it and none was old.
+	calm *calm
+}
+
+// calm is a moment at which all nodes agreed on each other's ages.
+type calm struct {
+	at      time.Time // by the wall clock
+	stirred time.Time // see Deps.Stirred
+	changes uint64
+	age     uint64
+	nodes   []object.NodeID
+}
+
+// rests reports whether a question would only cost the line: these rows are as all have last
+// heard, and so is the way to the others. A machine that is resumed from a snapshot has to connect
+// anew, and its clock jumps. Nodes whose rows change ask by themselves.
+func (o *others) rests() bool {
+	if o == nil || o.calm == nil || len(o.calm.nodes) == 0 {
+		return false
+	}
+	was, is := o.calm, o.now()
+	return is.at.Sub(was.at).Abs() < agesRest && is.stirred.Equal(was.stirred) && is.changes == was.changes && is.changes == o.past.noted && is.age == was.age &&
+		slices.Equal(is.nodes, was.nodes) && len(o.past.memory.Question().Heard) == 0 && maps.Equal(o.past.memory.Keep(is.nodes), o.kept)
+}
+
+func (o *others) now() *calm {
+	return &calm{at: time.Now().Round(0), stirred: o.deps.Stirred(), changes: o.past.changes(), age: o.past.age.Load(), nodes: o.nodes()}
 }
 
 // begin hears the others from now on, for as long as g runs, and returns once they agree
@@ -134,7 +163,13 @@ func (o *others) tell(ctx context.Context) (alone bool) {
 		return false
 	}
 	nodes := o.nodes()
-	answers, _ := o.ask(ctx, nodes)
+	if o.calm = nil; o.deps.Stirred != nil {
+		o.calm = o.now()
+	}
+	answers, old := o.ask(ctx, nodes)
+	if answers < len(nodes) || len(old) > 0 {
+		o.calm = nil
+	}
 	dir := filepath.Dir(o.past.folder)
 	if heard := o.past.memory.Keep(nodes); len(heard) > 0 && (!maps.Equal(heard, o.kept) || !datadir.HasHeard(dir)) {
 		if datadir.WriteHeard(dir, heard) == nil { // as with the age of the rows

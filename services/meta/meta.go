@@ -82,6 +82,9 @@ type Deps struct {
 	Telemetry *telemetry.Instance
 	// Others says that there may be other metadata nodes, which remember this one's past.
 	Others bool
+	// Stirred, unless nil, returns a time that changes soon after NATS has made a connection
+	// anew. With it, nodes whose rows stay as they are ask each other for their ages less often.
+	Stirred func() time.Time
 	// Now is the wall clock, by which delete markers grow old; nil means
 	// time.Now.
 	Now func() time.Time

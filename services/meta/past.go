@@ -156,6 +156,11 @@ func (p *past) begin(g *lifecycle.Group, changes func() uint64, known func() nod
 			if !soon && time.Since(last).Abs() < p.others.ageStep() {
 				continue
 			}
+			if !soon && p.others.rests() {
+				last = time.Now().Round(0)
+				p.owed++ // as step does while nothing changes
+				continue
+			}
 			p.met.Store(false)
 			last = time.Now().Round(0)
 			if !alone {

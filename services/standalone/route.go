@@ -2,8 +2,10 @@ package standalone
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/machines"
+	"hangar.example/hangar.git/services/standalone/internal/routes"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -26,16 +29,58 @@ func routeAddr(id machines.ID, edition uint64) string {
 const (
 	leadPause     = 500 * time.Millisecond
 	mostLeadPause = 10 * time.Second
+	// quietPort, behind the name of what leads to a server, leads there by package routes. A
+	// machine that has this way says so with one byte at readyPort; earlier versions pass the
+	// bytes of routes on as they are.
+	quietPort = "-quiet"
 )
+
+// carrier leads the routes between this machine's server of a seat and the other servers.
+type carrier struct {
+	*keeper
+	name string   // see routesName
+	to   sync.Map // *routes.Machine by machines.ID
+}
+
+// serve lets other machines reach the server that takes routes at an address.
+func (k *carrier) serve(at string) {
+	toServer := func(do func(ctx context.Context, local, far net.Conn)) func(context.Context, net.Conn) {
+		return func(ctx context.Context, far net.Conn) {
+			local, err := new(net.Dialer).DialContext(ctx, "tcp", at)
+			if err != nil {
+				far.Close()
+				return
+			}
+			do(ctx, local, far)
+		}
+	}
+	k.net.Serve(k.name, toServer(machines.Splice))
+	k.net.Serve(k.name+quietPort, toServer(func(ctx context.Context, local, far net.Conn) {
+		from, _ := machines.Caller(far) // this machine does not take the quiet way to itself
+		k.carry(ctx, from, tls.Client(local, k.net.PeerTLS()), far, false)
+	}))
+	k.net.Serve(k.name+readyPort, func(_ context.Context, c net.Conn) {
+		defer c.Close()
+		_, _ = c.Write([]byte{1}) // most callers do not wait for it
+	})
+}
+
+// carry passes a route on. TLS of the local server ends here; far is encrypted by the machines.
+func (k *carrier) carry(ctx context.Context, with machines.ID, local *tls.Conn, far net.Conn, dialed bool) {
+	known, _ := k.to.LoadOrStore(with, new(routes.Machine))
+	machine, _ := known.(*routes.Machine)
+	err := machine.Carry(ctx, local, far, dialed)
+	k.t.Logger.DebugContext(ctx, "a route between NATS servers has ended", "machine", with, "reason", err)
+}
 
 // lead passes on what arrives at an address to a machine, for as long as its server is there:
 // who connects is refused else, and tries again. It returns once the machine is removed.
-func (k *keeper) lead(ctx context.Context, addr string, to machines.ID, name string) {
+func (k *carrier) lead(ctx context.Context, addr string, to machines.ID) {
 	member := func(m machines.Machine) bool { return m.ID == to }
 	for pause := leadPause; ctx.Err() == nil && slices.ContainsFunc(k.net.Machines(), member); pause = min(2*pause, mostLeadPause) {
-		if k.serves(ctx, to, name) {
+		if there, quiet := k.offers(ctx, to); there {
 			pause = leadPause
-			if err := k.passOn(ctx, addr, to, name); err != nil {
+			if err := k.passOn(ctx, addr, to, quiet); err != nil {
 				k.t.Logger.WarnContext(ctx, "this machine's copy of buckets, keys and layout may fall behind", "error", err)
 			}
 		}
@@ -46,7 +91,11 @@ func (k *keeper) lead(ctx context.Context, addr string, to machines.ID, name str
 }
 
 // passOn is lead until the machine is away.
-func (k *keeper) passOn(ctx context.Context, addr string, to machines.ID, name string) error {
+func (k *carrier) passOn(ctx context.Context, addr string, to machines.ID, quiet bool) error {
+	name := k.name
+	if quiet {
+		name += quietPort
+	}
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil // another server on this machine leads there, too
@@ -72,9 +121,27 @@ func (k *keeper) passOn(ctx context.Context, addr string, to machines.ID, name s
 				l.Close()
 				return
 			}
-			machines.Splice(ctx, c, far)
+			if quiet {
+				k.carry(ctx, to, tls.Server(c, k.net.PeerTLS()), far, true)
+			} else {
+				machines.Splice(ctx, c, far)
+			}
 		})
 	}
+}
+
+// offers reports whether a machine's server is there, and whether to take the quiet way to it.
+func (k *carrier) offers(ctx context.Context, id machines.ID) (there, quiet bool) {
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	c, err := k.net.Dial(ctx, id, k.name+readyPort)
+	if err != nil {
+		return false, false
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	n, err := c.Read(make([]byte, 1))
+	return n == 1 || errors.Is(err, io.EOF), n == 1 && id != k.net.Self()
 }
 
 // serves reports whether a server is there to which a name leads.

@@ -2,7 +2,6 @@ package standalone
 
 import (
 	"context"
-	"net"
 	"slices"
 	"sync"
 
@@ -39,7 +38,7 @@ func (k *keeper) sit(seat machines.Seat) error {
 // which is the way there.
 func (k *keeper) sitTogether(seat machines.Seat) error {
 	ways, cancel := context.WithCancel(context.Background())
-	name := routesName(seat.Began())
+	carrier := &carrier{keeper: k, name: routesName(seat.Began())}
 	var running sync.WaitGroup
 	var mu sync.Mutex // guards met
 	var met []machines.ID
@@ -49,7 +48,7 @@ func (k *keeper) sitTogether(seat machines.Seat) error {
 		for _, id := range all {
 			if !slices.Contains(met, id) && ways.Err() == nil {
 				met = append(met, id)
-				running.Go(func() { k.lead(ways, routeAddr(id, seat.Began()), id, name) })
+				running.Go(func() { carrier.lead(ways, routeAddr(id, seat.Began()), id) })
 			}
 		}
 	}
@@ -75,16 +74,7 @@ func (k *keeper) sitTogether(seat machines.Seat) error {
 		end()
 		return err
 	}
-	at := s.RoutesAddr().String()
-	k.net.Serve(name+readyPort, func(_ context.Context, c net.Conn) { c.Close() })
-	k.net.Serve(name, func(ctx context.Context, c net.Conn) {
-		to, err := new(net.Dialer).DialContext(ctx, "tcp", at)
-		if err != nil {
-			c.Close()
-			return
-		}
-		machines.Splice(ctx, c, to)
-	})
+	carrier.serve(s.RoutesAddr().String())
 	running.Go(func() { k.stir(ways, s) })
 	k.add(seat.Began(), &seated{Server: s, end: end, meet: meet})
 	return nil

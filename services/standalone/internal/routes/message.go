@@ -1,0 +1,111 @@
+package routes
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync/atomic"
+)
+
+const (
+	// mostLine bounds a line of the route protocol, and mostMessage a line with its payload.
+	mostLine    = 64 << 10
+	mostMessage = 64<<20 + mostLine
+
+	// A heartbeat of Raft is an append without entries: the leader (8 bytes), four numbers
+	// (32 bytes) and the count of entries (2 bytes).
+	entriesAt = 40
+	// The answer to an append ends with a byte that says whether the follower agrees.
+	answerBytes = 25
+)
+
+// message is one operation of the protocol between NATS servers.
+type message struct {
+	// raw is the line and the payload, as the server wrote them.
+	raw []byte
+	// op is the first word of the line. Only RMSG and HMSG have the other fields.
+	op             string
+	subject, reply string
+	payload        []byte
+}
+
+// pins reports whether the first INFO of the server that dials gives the route to a single
+// account, which its lines then do not name. Hangar's servers pin the system account, in which
+// Raft runs.
+func pins(info []byte) bool { return bytes.Contains(info, []byte(`"route_account":"`)) }
+
+// readMessage returns the next message that a server writes to a route. The caller may keep it.
+func readMessage(in *bufio.Reader, pinned *atomic.Bool) (m message, err error) {
+	line, err := in.ReadSlice('\n')
+	if err != nil {
+		return m, err
+	}
+	words := strings.Fields(string(line))
+	if len(words) == 0 {
+		return m, errors.New("the NATS server wrote an empty line")
+	}
+	m.op, m.raw = words[0], bytes.Clone(line)
+	switch m.op {
+	case "RMSG", "HMSG", "LMSG":
+		size, err := strconv.Atoi(words[len(words)-1])
+		if err != nil || size < 0 || size > mostMessage-len(line)-len("\r\n") {
+			return m, fmt.Errorf("the NATS server wrote a message of %q bytes", words[len(words)-1])
+		}
+		m.subject, m.reply = address(string(line), pinned.Load())
+		m.raw = append(m.raw, make([]byte, size+len("\r\n"))...)
+		if _, err := io.ReadFull(in, m.raw[len(line):]); err != nil {
+			return m, err
+		}
+		m.payload = m.raw[len(line) : len(line)+size]
+	}
+	return m, nil
+}
+
+// address finds subject and reply in the line of a message. Behind the subject stands nothing,
+// the reply, "+" with the reply and queue groups, or "|" with queue groups.
+func address(line string, pinned bool) (subject, reply string) {
+	words := strings.Fields(line)
+	first, sizes := 2, 1
+	if pinned {
+		first = 1
+	}
+	if strings.HasPrefix(line, "HMSG") {
+		sizes = 2
+	}
+	if strings.HasPrefix(line, "LMSG") || len(words) <= first+sizes {
+		return "", ""
+	}
+	switch rest := words[first+1 : len(words)-sizes]; {
+	case len(rest) == 1:
+		reply = rest[0]
+	case len(rest) > 1 && rest[0] == "+":
+		reply = rest[1]
+	}
+	return words[first], reply
+}
+
+// inbox reports whether the message says that somebody begins or ends to wait for answers.
+func (m message) inbox() bool {
+	return (m.op == "RS+" || m.op == "RS-") && bytes.Contains(m.raw, []byte(" _INBOX."))
+}
+
+// raft reports whether the message belongs to Raft.
+func (m message) raft() bool { return strings.HasPrefix(m.subject, "$NRG.") }
+
+// heartbeat reports whether the message is a leader's heartbeat, or a follower's agreement:
+// both are sent again and again, byte for byte, while nothing changes.
+func (m message) heartbeat() bool {
+	switch {
+	case m.op != "RMSG":
+		return false
+	case strings.HasPrefix(m.subject, "$NRG.AE."):
+		return len(m.payload) >= entriesAt+2 && m.payload[entriesAt] == 0 && m.payload[entriesAt+1] == 0
+	case strings.HasPrefix(m.subject, "$NRG.R."):
+		return m.reply == "" && len(m.payload) == answerBytes && m.payload[answerBytes-1] == 1
+	}
+	return false
+}
