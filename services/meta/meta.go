@@ -35,6 +35,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
+	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -288,7 +289,10 @@ func (s *Service) load(g *lifecycle.Group) (n node, err error) {
 func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier *transfer.Worker) (*metarpc.Server, error) {
 	gate := admission.New(members, s.deps.Control.View)
 	s.gate.Store(gate)
-	server, err := metarpc.Serve(s.deps.Server, s.node, gate)
+	// What is passed on is the last copy of what a client has just written.
+	afar := metafar.NewServer(allowance.ForClient(g.Context()), s.deps.Server, s.deps.Caller, s.node, s.log)
+	g.Defer("rows to pass on", func(context.Context) error { afar.Close(); return nil })
+	server, err := metarpc.Serve(afar, s.node, gate)
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,9 @@ func (s *Service) copier(set *work.Set, store kv.Store, writer *kv.Committer, cl
 // client makes the coordinator that the node's own workers share.
 func (s *Service) client() *metaclient.Client {
 	clock := register.NewClock(register.NewNode(), s.deps.Now)
-	return metaclient.New(s.deps.Caller, process.Rings{Mirror: s.deps.Control}, clock, metaclient.Options{Near: s.isSelf})
+	rings := process.Rings{Mirror: s.deps.Control}
+	far := func(n object.NodeID) bool { return rings.Far(rings.Zone(s.node))(n) }
+	return metaclient.New(s.deps.Caller, rings, clock, metaclient.Options{Near: s.isSelf, Far: far})
 }
 
 func (s *Service) isSelf(n object.NodeID) bool { return n == s.node }

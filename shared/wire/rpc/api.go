@@ -92,9 +92,13 @@ type Target struct {
 	// Silence, unless 0, is for requests with Bulk whose ctx has no deadline: how long a
 	// node may neither take anything of one nor answer. As long as bytes arrive there, the
 	// request lives, however slow the line. Moves, unless nil, is called now and then while
-	// they do, and must not block.
+	// they do, and must not block. Without Bulk, Silence bounds the time that nodes are given
+	// for the request once it has arrived, however long the caller waits.
 	Silence time.Duration
 	Moves   func()
+	// Direct, unless 0, keeps a request with Bulk off NATS. It is how long to wait for a way
+	// past NATS; without one the answer is ErrNoWay.
+	Direct time.Duration
 	// Doors, unless nil, has for each of Nodes a subject on which that node serves the
 	// same. Small requests that may be done twice have it: they go past NATS, on idle
 	// connections, if there is one to every node.

@@ -23,6 +23,10 @@ var (
 	errNobody = fault.New(fault.Unavailable, "no node listens")
 )
 
+// ErrNoWay is the answer to a request that had to go past NATS and could not. With
+// Answer.Again, the request may have arrived before its connection ended.
+var ErrNoWay = fault.New(fault.Indeterminate, "no direct connection leads to the node")
+
 // Gather implements Caller.
 func (c *Conn) Gather(ctx context.Context, t Target, m Message, each func(Answer) (done bool)) error {
 	if len(t.Nodes) == 0 {
@@ -54,7 +58,7 @@ func (c *Conn) Call(ctx context.Context, t Target, m Message) (Message, error) {
 func (c *Conn) Publish(ctx context.Context, subject string, m Message) {
 	ctx, cancel := c.bound(ctx, c.timeout)
 	defer cancel()
-	if err := c.send(ctx, subject, "", m); err != nil {
+	if err := c.send(ctx, Target{Subject: subject}, "", m); err != nil {
 		c.log.DebugContext(ctx, "a hint was not sent", "subject", subject, "err", err)
 	}
 }
@@ -119,14 +123,19 @@ func (c *Conn) bulk(ctx context.Context, t Target, m Message, each func(Answer) 
 	if err != nil {
 		return err
 	}
-	if o := c.outlet(t); o.ready(ctx) {
-		if a, carried := o.call(ctx, t, m); carried {
-			if a.Err != nil && ctx.Err() != nil {
-				return ctx.Err()
-			}
-			each(a)
-			return nil
+	a, carried := Answer{}, false
+	if o := c.outlet(t); o.ready(ctx, t.Direct) {
+		a, carried = o.call(ctx, t, m)
+	}
+	if !carried && t.Direct > 0 {
+		a.From, a.Err, carried = t.Nodes[0], ErrNoWay, true
+	}
+	if carried {
+		if a.Err != nil && ctx.Err() != nil {
+			return ctx.Err()
 		}
+		each(a)
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.Bulk)
 	defer cancel()
@@ -140,7 +149,7 @@ func (c *Conn) overNATS(ctx context.Context, t Target, m Message, each func(Answ
 		return err
 	}
 	defer c.mux.close(p)
-	if err := c.send(ctx, t.Subject, reply, m); err != nil {
+	if err := c.send(ctx, t, reply, m); err != nil {
 		return err
 	}
 	for range max(len(t.Nodes), 1) {
@@ -164,17 +173,25 @@ func (c *Conn) bound(ctx context.Context, d time.Duration) (context.Context, con
 	return context.WithTimeout(ctx, d)
 }
 
+// allowed is the time that nodes are given for a request whose ctx has a deadline.
+func allowed(ctx context.Context, t Target) time.Duration {
+	deadline, _ := ctx.Deadline()
+	if t.Bulk == 0 && t.Silence > 0 {
+		return min(t.Silence, time.Until(deadline))
+	}
+	return time.Until(deadline)
+}
+
 // send publishes a request. When it fails, the request did not leave.
-func (c *Conn) send(ctx context.Context, subject, reply string, m Message) error {
+func (c *Conn) send(ctx context.Context, t Target, reply string, m Message) error {
 	m, err := m.Encoded()
 	if err != nil {
 		return err
 	}
-	deadline, _ := ctx.Deadline()
 	n := requestPrefix + len(m.Head) + len(m.Payload)
 	err = withBuffer(n, func(b []byte) error {
-		b = appendRequest(b, time.Until(deadline), m)
-		return c.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Header: inject(ctx), Data: b})
+		b = appendRequest(b, allowed(ctx, t), m)
+		return c.nc.PublishMsg(&nats.Msg{Subject: t.Subject, Reply: reply, Header: inject(ctx), Data: b})
 	})
 	switch {
 	case err == nil:
@@ -183,7 +200,7 @@ func (c *Conn) send(ctx context.Context, subject, reply string, m Message) error
 		return fault.Wrap(fault.Invalid, err, "a message of %d bytes exceeds the NATS server's max_payload of %d",
 			n, c.nc.MaxPayload())
 	case errors.Is(err, nats.ErrBadSubject):
-		return fault.Wrap(fault.Invalid, err, "subject %q", subject)
+		return fault.Wrap(fault.Invalid, err, "subject %q", t.Subject)
 	default:
 		return fault.Wrap(fault.Unavailable, err, "not connected to NATS")
 	}

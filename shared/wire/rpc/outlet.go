@@ -25,6 +25,8 @@ const (
 	// firstWait is how long requests wait until the first try has shown which way they
 	// can go: NATS is not to be flooded with what need not go there.
 	firstWait = time.Second
+	// renewalWait is the same for a way that has worked, and whose invitation has ended.
+	renewalWait = 5 * time.Second
 	// The wait before an endpoint that cannot be reached directly is tried again,
 	// doubled each time.
 	firstPause, lastPause = time.Second, 2 * time.Minute
@@ -63,10 +65,11 @@ type outlet struct {
 	node    object.NodeID
 	subject string
 	slots   chan struct{} // one for each request on its way
-	tried   chan struct{} // closed after the first try
 	purpose string        // of its invitations
 
 	mu    sync.Mutex
+	tried chan struct{} // closed after the first try, and after the first since by has ended; guarded by mu
+	wait  time.Duration // for tried; guarded by mu
 	idle  []*stream.Conn
 	line  *pipeline          // of small requests, if there is one; guarded by mu
 	by    *stream.Invitation // nil: NATS; guarded by mu
@@ -91,7 +94,7 @@ func (c *Conn) way(n object.NodeID, subject, purpose string) *outlet {
 	o := c.outlets.to[to]
 	if o == nil {
 		o = &outlet{conn: c, node: to.node, subject: to.subject, slots: make(chan struct{}, mostStreams), tried: make(chan struct{}),
-			purpose: purpose}
+			wait: firstWait, purpose: purpose}
 		if c.outlets.to == nil {
 			c.outlets.to = make(map[endpointOf]*outlet)
 		}
@@ -122,20 +125,18 @@ func (c *Conn) Ways() (ways []Way) {
 	return slices.CompactFunc(ways, func(a, b Way) bool { return a.To == b.To })
 }
 
-// ready is open, and waits for the first try.
-func (o *outlet) ready(ctx context.Context) bool {
+// ready is open, and waits for the first try: no longer than most, unless that is 0.
+func (o *outlet) ready(ctx context.Context, most time.Duration) bool {
 	if o.open() {
 		return true
 	}
-	select {
-	case <-o.tried:
-		return false
-	default:
-	}
-	patience := time.NewTimer(firstWait)
+	o.mu.Lock()
+	tried, wait := o.tried, cmp.Or(most, o.wait)
+	o.mu.Unlock()
+	patience := time.NewTimer(wait)
 	defer patience.Stop()
 	select {
-	case <-o.tried:
+	case <-tried:
 	case <-patience.C:
 	case <-ctx.Done():
 	}
@@ -145,6 +146,9 @@ func (o *outlet) ready(ctx context.Context) bool {
 // open reports whether requests may go directly. Now and then it has that tried.
 func (o *outlet) open() bool {
 	o.mu.Lock()
+	if o.by != nil && time.Since(o.came) > o.by.Lasts-min(askTimeout, o.by.Lasts/10) { // nobody has used the way for minutes
+		o.by, o.tried, o.wait, o.next = nil, make(chan struct{}), renewalWait, time.Time{}
+	}
 	due := !o.busy && time.Now().After(o.next)
 	o.busy = o.busy || due
 	direct := o.by != nil
@@ -244,7 +248,7 @@ func (o *outlet) invitation(ctx context.Context) (v stream.Invitation, err error
 }
 
 // call carries a request and its answer, or says that it did not: then the
-// request may have got there all the same.
+// request may have got there all the same, if the answer says Again.
 func (o *outlet) call(ctx context.Context, t Target, m Message) (a Answer, carried bool) {
 	select {
 	case o.slots <- struct{}{}:
@@ -252,19 +256,21 @@ func (o *outlet) call(ctx context.Context, t Target, m Message) (a Answer, carri
 		return Answer{From: o.node, Err: ctx.Err()}, true
 	}
 	defer func() { <-o.slots }()
-	for {
+	for again := false; ; {
 		s, fresh, err := o.take(ctx, t)
 		if s == nil && err == nil {
-			return Answer{}, false
+			return Answer{Again: again}, false
 		}
 		if err == nil {
 			a, err = o.exchange(ctx, s, t, m)
 		}
 		if err == nil {
 			o.give(s)
+			a.Again = again
 			return a, true
 		}
 		if s != nil {
+			again = true
 			s.End()
 		}
 		if ctx.Err() != nil {
@@ -278,7 +284,7 @@ func (o *outlet) call(ctx context.Context, t Target, m Message) (a Answer, carri
 			o.mu.Lock()
 			o.fail(err)
 			o.mu.Unlock()
-			return Answer{}, false
+			return Answer{Again: again}, false
 		}
 		// It was closed while nobody used it, perhaps: a new one tells.
 	}

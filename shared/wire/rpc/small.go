@@ -39,8 +39,7 @@ func (c *Conn) small(ctx context.Context, t Target, m Message, each func(Answer)
 		}
 		all = append(all, p)
 	}
-	deadline, _ := ctx.Deadline()
-	f := stream.Frame{Trace: trail(ctx), Budget: time.Until(deadline)}
+	f := stream.Frame{Trace: trail(ctx), Budget: allowed(ctx, t)}
 	f.Head = appendPacked(make([]byte, idBytes, idBytes+packedBytes(m)), m)
 	return true, c.spread(ctx, t, all, f, each)
 }
@@ -54,7 +53,7 @@ func (c *Conn) spread(ctx context.Context, t Target, all []*pipeline, f stream.F
 			a.From = node
 			if err != nil {
 				a = Answer{From: node, Err: errCut, Again: true}
-				if c.background(func() { answers <- c.again(ctx, t.Subject, node, f.Head[idBytes:]) }) {
+				if c.background(func() { answers <- c.again(ctx, t, node, f.Head[idBytes:]) }) {
 					return
 				}
 			}
@@ -76,13 +75,13 @@ func (c *Conn) spread(ctx context.Context, t Target, all []*pipeline, f stream.F
 
 // again asks a node over NATS whose answer did not come. The others ignore a request that
 // they know.
-func (c *Conn) again(ctx context.Context, subject string, node object.NodeID, packed []byte) Answer {
+func (c *Conn) again(ctx context.Context, t Target, node object.NodeID, packed []byte) Answer {
 	a := Answer{From: node, Err: errCut, Again: true}
 	m, err := unpack(packed)
 	if err != nil || ctx.Err() != nil {
 		return a
 	}
-	err = c.overNATS(ctx, Target{Subject: subject, Nodes: []object.NodeID{node}}, m, func(got Answer) bool {
+	err = c.overNATS(ctx, Target{Subject: t.Subject, Nodes: []object.NodeID{node}, Silence: t.Silence}, m, func(got Answer) bool {
 		a = got
 		return true
 	})

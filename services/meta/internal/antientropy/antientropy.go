@@ -54,7 +54,7 @@ const (
 	// mendGroup is how many rows are repaired before it is looked whether that
 	// works, and whether the node is needed otherwise.
 	mendGroup = 8 * atOnce
-	// mendTimeout bounds the repair of a row.
+	// mendTimeout bounds the refill of a lost row.
 	mendTimeout = 5 * time.Second
 	// keepEvery is how often it is noted how far a listing has come.
 	keepEvery = 10 * time.Second
@@ -442,16 +442,16 @@ func (w *Worker) mendRow(ctx context.Context, n object.NodeID, row *Row) error {
 	if err := w.await(ctx, n); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, mendTimeout)
-	defer cancel()
 	if row.Lost {
+		ctx, cancel := context.WithTimeout(ctx, mendTimeout)
+		defer cancel()
 		return w.Refill(ctx, row.Key)
 	}
 	from, with := w.Self, n
 	if row.Theirs {
 		from, with = n, w.Self
 	}
-	repaired, err := w.Repair(ctx, row.Key, from, with)
+	repaired, err := w.Repair(ctx, row.Key, from, with) // it ends by silence: a large row takes its time
 	switch {
 	case err != nil:
 		return err

@@ -24,9 +24,8 @@ const (
 	// atOnce is how many rows are copied at the same time. Each may have a body
 	// in memory, from several members.
 	atOnce = 32
-	// askTimeout bounds one listing of a source, rowTimeout one attempt at a row.
+	// askTimeout bounds one listing of a source.
 	askTimeout = 10 * time.Second
-	rowTimeout = 10 * time.Second
 	// rowAttempts is how often a row is tried before its page is.
 	rowAttempts = 3
 	// backOff is the first pause after a page failed; it doubles up to
@@ -317,9 +316,7 @@ func (w *Worker) row(ctx context.Context, key metaapi.RowKey) (err error) {
 		return err
 	}
 	for range rowAttempts {
-		attempt, cancel := context.WithTimeout(ctx, rowTimeout)
-		err = w.o.Recommit(attempt, key)
-		cancel()
+		err = w.o.Recommit(ctx, key) // it ends by silence: a large row takes its time
 		if err == nil || ctx.Err() != nil {
 			return err
 		}

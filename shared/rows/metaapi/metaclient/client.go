@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -44,6 +45,9 @@ type Options struct {
 	ReadOne, WriteOne func() bool
 	// Zones says where nodes stand.
 	Zones Zones
+	// Far reports whether a node stands in another zone, behind a line that may be slow. Nil
+	// leaves that to Zones.
+	Far func(object.NodeID) bool
 }
 
 // Client implements metaapi.Rows: it runs the protocol of package register over rpc.
@@ -72,7 +76,8 @@ type Client struct {
 	pace    pace
 
 	zone    func(object.NodeID) string
-	outages *outage.Watch // nil: all nodes are in one zone
+	outages *outage.Watch  // nil: all nodes are in one zone
+	afar    *metafar.Lines // nil: the same
 }
 
 var _ metaapi.Rows = (*Client)(nil)
@@ -93,6 +98,12 @@ func New(caller rpc.Caller, rings Rings, clock *register.Clock, o Options) *Clie
 		}
 	}
 	c.watchZones(o.Zones)
+	if o.Far == nil && o.Zones.Home != "" {
+		o.Far = o.Zones.far
+	}
+	if o.Far != nil {
+		c.afar = metafar.New(caller, o.Far)
+	}
 	return c
 }
 
@@ -178,7 +189,7 @@ type operation struct {
 	*Client
 	key      *metaapi.RowKey
 	co       *register.Coordinator
-	deadline time.Time
+	term     *term
 	slot     *slot
 	err      error // the last that a member gave
 	admitted admitted
@@ -252,17 +263,17 @@ func (o *operation) begin(ctx context.Context) (err error) {
 	if o.admitted, err = admit(ctx); err != nil {
 		return err
 	}
-	var ok bool
-	if o.deadline, ok = ctx.Deadline(); !ok {
-		o.deadline = time.Now().Add(operationTimeout)
-	}
+	o.term = newTerm(ctx, o.key.Table)
 	return nil
 }
 
 // carry does what the coordinator wants, from e on, until its end.
 func (o *operation) carry(ctx context.Context, e register.Effect) (register.Result, error) {
-	ctx, done := o.outages.While(ctx, o.lacks)
-	defer done()
+	if o.afar.Cross(o.slot.target.Nodes) { // a server that is alone pays nothing for the watch
+		var done func()
+		ctx, done = o.outages.While(ctx, o.lacks)
+		defer done()
+	}
 	co := o.co
 	for e.Do != register.Finish {
 		switch {
@@ -308,12 +319,12 @@ func (o *operation) denied(err error) error {
 
 // over reports whether the caller waits no longer.
 func (o *operation) over(ctx context.Context) bool {
-	return ctx.Err() != nil || !time.Now().Before(o.deadline)
+	return ctx.Err() != nil || o.term.left() <= 0
 }
 
 // within bounds ctx by d and by the operation's deadline.
 func (o *operation) within(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, min(d, time.Until(o.deadline)))
+	return context.WithTimeout(ctx, min(d, o.term.left()))
 }
 
 // locate looks the row up in the ring in force.
@@ -447,11 +458,9 @@ func stayed(err error) bool {
 
 // gather is one exchange; o.next is what the coordinator wants after it.
 func (o *operation) gather(ctx context.Context, e register.Effect, m rpc.Message) error {
-	ctx, o.cancel = o.within(ctx, e.Within)
-	defer o.cancel()
 	o.sent, o.next, o.bodyCame, o.straggler = e, register.Effect{}, false, nil
 	o.began = time.Now()
-	err := o.caller.Gather(ctx, o.slot.target, m, o.hear)
+	err := o.exchange(ctx, exchange{o.slot.target, m, carried(e.Request), e.Within, &o.cancel, o.hear})
 	if o.straggler != nil {
 		o.straggler.Stop()
 	}

@@ -102,7 +102,7 @@ func (c *Client) runMany(ctx context.Context, ops []*operation) {
 		if o.failed = o.outages.Check(o.lacks); o.failed != nil {
 			continue
 		}
-		o.admitted, o.deadline = first.admitted, first.deadline
+		o.admitted, o.term = first.admitted, first.term
 		if o.want = o.co.Start(o.locateIn(p)); o.want.Do == register.Send {
 			groups[o.slot.team] = append(groups[o.slot.team], o)
 		} else {
@@ -226,9 +226,7 @@ func (b *batch) again(ctx context.Context, beaten []*operation) (ops, left []*op
 func take(ops []*operation) (now, later []*operation) {
 	size := 0
 	for i, o := range ops {
-		if v := o.want.Request.Row.Value; v != nil {
-			size += len(v.Head) + len(v.Body)
-		}
+		size += carried(o.want.Request)
 		if i > 0 && size > metarpc.MaxBatchBytes {
 			return ops[:i], ops[i:]
 		}
@@ -239,14 +237,14 @@ func take(ops []*operation) (now, later []*operation) {
 // exchange is one round trip: each operation then wants something else. It
 // reports whether the message left; if not the operations want it still.
 func (b *batch) exchange(ctx context.Context) bool {
-	ctx, b.cancel = b.sent[0].within(ctx, b.sent[0].want.Within+time.Duration(len(b.sent))*roundPerRow)
-	defer b.cancel()
+	within, bytes := b.sent[0].want.Within+time.Duration(len(b.sent))*roundPerRow, 0
 	for _, o := range b.sent {
+		bytes += carried(o.want.Request)
 		o.sent, o.next, o.hurried = o.want, register.Effect{}, false
 	}
 	b.began, b.heard, b.straggler = time.Now(), 0, nil
 	target := rpc.Target{Subject: metarpc.RowsSubject(b.slot.name), Nodes: b.slot.target.Nodes}
-	err := b.caller.Gather(ctx, target, b.message(), b.hear)
+	err := b.sent[0].exchange(ctx, exchange{target, b.message(), bytes, within, &b.cancel, b.hear})
 	if b.straggler != nil {
 		b.straggler.Stop()
 	}

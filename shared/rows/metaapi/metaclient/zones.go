@@ -24,6 +24,12 @@ type Zones struct {
 	Heard func() map[object.NodeID]time.Duration
 }
 
+// far reports whether a node is known to stand in another zone.
+func (z Zones) far(n object.NodeID) bool {
+	at := z.Zone(n)
+	return at != "" && at != z.Home
+}
+
 // watchZones begins to notice outages, if there can be any.
 func (c *Client) watchZones(z Zones) {
 	if z.Home == "" {

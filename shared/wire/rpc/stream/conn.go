@@ -81,16 +81,17 @@ func (c *Conn) Abort() {
 	_ = raw.Close() // a second time, perhaps
 }
 
-// raw is the connection below TLS.
+// raw is the connection below TLS. Where a third machine passes it on, that is TLS within TLS.
 func (c *Conn) raw() net.Conn {
-	if t, ok := c.Conn.(*tls.Conn); ok {
-		return t.NetConn()
+	raw := c.Conn
+	for t, ok := raw.(*tls.Conn); ok; t, ok = raw.(*tls.Conn) {
+		raw = t.NetConn()
 	}
-	return c.Conn
+	return raw
 }
 
-// Taken is how many bytes the other side's machine has taken so far; always 0 where that
-// is not known.
+// Taken is how many bytes the other side's machine has taken and sent so far; always 0 where
+// that is not known.
 func (c *Conn) Taken() int64 {
 	if t, ok := c.raw().(*net.TCPConn); ok {
 		return taken(t)

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// taken is how many bytes the machine at the other end has acknowledged.
+// taken is how many bytes the machine at the other end has acknowledged, and has sent.
 func taken(c *net.TCPConn) int64 {
 	if info := tcpInfo(c); info != nil {
-		return int64(info.Bytes_acked)
+		return int64(info.Bytes_acked + info.Bytes_received)
 	}
 	return 0
 }

@@ -1,0 +1,112 @@
+package metaclient
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
+	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
+	"hangar.example/hangar.git/shared/wire/rpc"
+)
+
+// While its requests move along a slow line, an operation whose ctx has no deadline may take longer
+// than operationTimeout: up to slowTimeout, for blocks are kept a minute for the row that names them
+// (blockapi.MinGrace). Items name no blocks, and may be 1 MiB large.
+const slowTimeout, slowItemTimeout = 40 * time.Second, 15 * time.Minute
+
+// term is how long an operation may take. Operations that began together share one.
+type term struct {
+	began time.Time
+	// lasts is the time from began to the deadline. It grows up to most while requests move.
+	lasts atomic.Int64
+	most  time.Duration
+}
+
+func newTerm(ctx context.Context, table metaapi.Table) *term {
+	t := &term{began: time.Now(), most: slowTimeout}
+	if table == metaapi.Items {
+		t.most = slowItemTimeout
+	}
+	t.lasts.Store(int64(operationTimeout))
+	if deadline, ok := ctx.Deadline(); ok {
+		t.most = deadline.Sub(t.began)
+		t.lasts.Store(int64(t.most))
+	}
+	return t
+}
+
+// left is the time until the deadline.
+func (t *term) left() time.Duration { return time.Duration(t.lasts.Load()) - time.Since(t.began) }
+
+// moves puts the deadline off. Any goroutine may call it.
+func (t *term) moves() {
+	if later := min(time.Since(t.began)+operationTimeout, t.most); later > time.Duration(t.lasts.Load()) {
+		t.lasts.Store(int64(later))
+	}
+}
+
+// exchange is a request of one or several operations on rows of the same replicas.
+type exchange struct {
+	target  rpc.Target
+	message rpc.Message
+	bytes   int
+	within  time.Duration
+	// cancel ends the exchange early; it is set before hear is called.
+	cancel *context.CancelFunc
+	hear   func(rpc.Answer) bool
+}
+
+// exchange sends a request to the members of the operation's row, as rpc.Caller.Gather does.
+func (o *operation) exchange(ctx context.Context, x exchange) error {
+	if !o.afar.Cross(x.target.Nodes) {
+		ctx, *x.cancel = o.within(ctx, x.within)
+		defer (*x.cancel)()
+		return o.caller.Gather(ctx, x.target, x.message, x.hear)
+	}
+	ctx, *x.cancel = context.WithDeadline(ctx, o.term.began.Add(o.term.most))
+	defer (*x.cancel)()
+	r := metafar.Round{
+		Target: x.target, Message: x.message, Bytes: x.bytes, Silence: min(x.within, o.term.left()), Moves: o.term.moves,
+		Doors: func() []string { return doorsFor(x.target.Subject, o.slot.target) }, Need: len(x.target.Nodes)/2 + 1,
+	}
+	if len(o.slot.sets) > 1 {
+		r.Need = len(x.target.Nodes) // the layout changes, and which of them make a quorum takes some thought
+	}
+	// A large body comes from afar only where the copy at home is behind.
+	from := o.sent.BodyFrom
+	fromAfar := x.target.Doors != nil && from >= 0 && o.afar.Far(x.target.Nodes[from])
+	switch {
+	case !o.with.IsZero():
+		r.For, r.Fetches = []object.NodeID{o.from, o.with}, fromAfar
+	case fromAfar && o.key.Table == metaapi.Items && slices.ContainsFunc(x.target.Nodes, o.near):
+		r.For, r.Fetches = x.target.Nodes[from:from+1], true
+	}
+	return o.afar.Gather(ctx, r, x.hear)
+}
+
+// doorsFor are the doors of a row's members for requests to a subject: about one row or many.
+func doorsFor(subject string, row rpc.Target) []string {
+	if subject == row.Subject {
+		return row.Doors
+	}
+	one, many := strings.TrimSuffix(metarpc.RowSubject(0), "0"), strings.TrimSuffix(metarpc.RowsSubject(0), "0")
+	doors := make([]string, len(row.Doors))
+	for i, door := range row.Doors {
+		doors[i] = many + strings.TrimPrefix(door, one)
+	}
+	return doors
+}
+
+// carried is the size of the value in a request.
+func carried(q *register.Request) int {
+	if v := q.Row.Value; v != nil {
+		return len(v.Head) + len(v.Body)
+	}
+	return 0
+}

@@ -1,0 +1,294 @@
+package metafar_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
+	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
+	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
+	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/rpc"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
+)
+
+// replica is a node that answers no sooner than one in another home would.
+type replica struct {
+	*metatest.Replica
+	id      object.NodeID
+	conn    *rpc.Conn
+	applies atomic.Int64 // requests with a value
+	hung    atomic.Bool
+	// queue, unless nil, is held for a while by each request with a value, as a slow line is.
+	queue chan struct{}
+}
+
+func (r *replica) Handle(ctx context.Context, k metaapi.RowKey, q register.Request) (register.Reply, error) {
+	time.Sleep(5 * time.Millisecond)
+	if r.hung.Load() {
+		<-ctx.Done()
+	}
+	if q.Row.Value != nil {
+		r.applies.Add(1)
+		if r.queue != nil {
+			r.queue <- struct{}{}
+			time.Sleep(100 * time.Millisecond)
+			<-r.queue
+			ctx = context.WithoutCancel(ctx) // its time counts from its arrival
+		}
+	}
+	return r.Replica.Handle(ctx, k, q)
+}
+
+func (r *replica) HandleMany(ctx context.Context, rows []metaapi.RowRequest) []metaapi.RowReply {
+	time.Sleep(5 * time.Millisecond)
+	return r.Replica.HandleMany(ctx, rows)
+}
+
+// homes are three replicas, and a coordinator in the home of the first.
+type homes struct {
+	t     *testing.T
+	nodes []*replica
+	rows  *metaclient.Client
+	conn  *rpc.Conn
+	sent  atomic.Int64 // by the coordinator, to the other homes and to NATS
+}
+
+type options struct {
+	earlier  []int // nodes of an earlier version
+	indirect bool  // nobody takes connections
+	queued   bool
+}
+
+type counted struct {
+	net.Conn
+	sent *atomic.Int64
+}
+
+func (c counted) Write(p []byte) (int, error) {
+	c.sent.Add(int64(len(p)))
+	return c.Conn.Write(p)
+}
+
+func start(t *testing.T, o options) *homes {
+	nats, err := natsd.Start(natsd.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(nats.Shutdown)
+	h := &homes{t: t}
+	ids := []object.NodeID{object.NewNodeID(), object.NewNodeID(), object.NewNodeID()}
+	ring, home := metatest.EvenRing(1, 3, ids...), ""
+	for i, id := range ids {
+		r := &replica{Replica: metatest.NewReplica(), id: id, conn: rpctest.Connect(t, nats, rpc.Options{Node: id})}
+		h.nodes = append(h.nodes, r)
+		if o.queued && i > 0 {
+			r.queue = make(chan struct{}, 1)
+		}
+		if !o.indirect {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err == nil {
+				err = r.conn.Open(t.Context(), rpc.Inlet{On: l, Announce: l.Addr().String(), Afar: true})
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if i == 0 {
+				home = l.Addr().String()
+			}
+		}
+		afar := metafar.NewServer(t.Context(), r.conn, r.conn, id, slog.Default())
+		t.Cleanup(afar.Close)
+		var on rpc.Server = afar
+		for _, earlier := range o.earlier {
+			if earlier == i {
+				on = r.conn
+			}
+		}
+		srv, err := metarpc.Serve(on, id, r)
+		if err == nil {
+			err = srv.Follow(ring)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	h.conn, err = rpc.Connect(t.Context(), rpc.Options{URL: nats.ClientURL(), Node: object.NewNodeID(), Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		if err != nil || addr == home {
+			return c, err
+		}
+		return counted{c, &h.sent}, nil
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(h.conn.Close)
+	h.rows = metaclient.New(h.conn, metatest.NewRings(ring), register.NewClock(register.NewNode(), time.Now), metaclient.Options{
+		Near: func(n object.NodeID) bool { return n == ids[0] }, Far: func(n object.NodeID) bool { return n != ids[0] },
+	})
+	return h
+}
+
+func key(name string) metaapi.RowKey { return metaapi.RowKey{Table: metaapi.Objects, Key: name} }
+
+func random(n int) []byte {
+	b := make([]byte, n)
+	rand.NewChaCha8([32]byte{}).Read(b)
+	return b
+}
+
+func (h *homes) put(name string, body []byte) {
+	h.t.Helper()
+	if _, err := h.rows.Put(h.t.Context(), key(name), &metaapi.Value{Head: []byte(name), Body: body}); err != nil {
+		h.t.Error(err)
+	}
+}
+
+// everywhere returns once all replicas hold a body.
+func (h *homes) everywhere(name string, body []byte) {
+	h.t.Helper()
+	for i, r := range h.nodes {
+		for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) { // other goroutines
+			got, err := r.Replica.Handle(h.t.Context(), key(name), register.Request{Kind: register.Read, Epoch: 1})
+			if err == nil && got.Row.Value != nil && bytes.Equal(got.Row.Value.Body, body) {
+				break
+			}
+			if time.Now().After(end) {
+				h.t.Fatalf("node %d lacks %s: %v", i, name, err)
+			}
+		}
+	}
+}
+
+func TestALargeRowLeavesOnce(t *testing.T) {
+	h := start(t, options{})
+	const size = 500_000
+	for _, c := range []struct {
+		name string
+		body []byte
+		most int64
+	}{{"random", random(size), size * 11 / 10}, {"text", bytes.Repeat([]byte("the same again, "), size/16), size / 10}} {
+		before := h.sent.Load()
+		h.put(c.name, c.body)
+		h.everywhere(c.name, c.body)
+		if sent := h.sent.Load() - before; sent > c.most {
+			t.Errorf("%s: %d bytes left the home for %d", c.name, sent, size)
+		}
+	}
+}
+
+func TestABatchLeavesOnce(t *testing.T) {
+	h := start(t, options{})
+	all := random(500_000)
+	var changes []metaapi.Change
+	for i := range 100 {
+		changes = append(changes, metaapi.Change{Key: key(fmt.Sprint(i)), Decide: func(metaapi.Row) (*metaapi.Value, error) {
+			return &metaapi.Value{Head: []byte("head"), Body: all[i*5000:][:5000]}, nil
+		}})
+	}
+	for i, done := range h.rows.UpdateMany(t.Context(), changes) {
+		if done.Err != nil {
+			t.Fatal(done.Err)
+		}
+		h.everywhere(fmt.Sprint(i), all[i*5000:][:5000])
+	}
+	if sent := h.sent.Load(); sent > int64(len(all))*12/10 {
+		t.Errorf("%d bytes left the home for %d", sent, len(all))
+	}
+}
+
+func TestAllGetTheRowWhateverTheyUnderstand(t *testing.T) {
+	for name, o := range map[string]options{
+		"the first is earlier": {earlier: []int{0}}, "the second": {earlier: []int{1}}, "the third": {earlier: []int{2}}, "only NATS": {indirect: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := start(t, o)
+			for _, name := range []string{"a", "b"} {
+				h.put(name, random(100_000))
+				h.everywhere(name, random(100_000))
+			}
+		})
+	}
+}
+
+func TestAnotherHomeStandsIn(t *testing.T) {
+	for name, fail := range map[string]func(*replica){
+		"hung":     func(r *replica) { r.hung.Store(true) },
+		"gone":     func(r *replica) { r.conn.Close() },
+		"refusing": func(r *replica) { r.SetDown(fault.New(fault.StorageFull, "full")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := start(t, options{})
+			h.put("before", random(100_000))
+			h.everywhere("before", random(100_000))
+			fail(h.nodes[1])
+			h.put("a", random(100_000))
+			h.nodes[1].hung.Store(false)
+			if got, err := h.rows.Get(t.Context(), key("a")); err != nil || got.Value == nil || len(got.Value.Body) != 100_000 {
+				t.Errorf("read %v", err)
+			}
+		})
+	}
+}
+
+func TestFullDisksAreNoUnknownOutcome(t *testing.T) {
+	h := start(t, options{})
+	for _, r := range h.nodes {
+		r.SetDown(fault.New(fault.StorageFull, "full"))
+	}
+	if _, err := h.rows.Put(t.Context(), key("a"), &metaapi.Value{Head: []byte("a"), Body: random(100_000)}); !fault.Is(err, fault.StorageFull) {
+		t.Error(err)
+	}
+}
+
+// TestNothingIsSentAgainForSlowness: the last of 30 small writes waits three rounds' time behind
+// the others.
+func TestNothingIsSentAgainForSlowness(t *testing.T) {
+	h := start(t, options{queued: true})
+	const writes = 30
+	var writers sync.WaitGroup
+	for i := range writes {
+		writers.Go(func() { h.put(fmt.Sprint(i), []byte("small")) })
+	}
+	writers.Wait()
+	if n := h.nodes[0].applies.Load(); n > writes+writes/3 { // a busy machine may stand still for a round
+		t.Errorf("%d requests for %d writes", n, writes)
+	}
+}
+
+func TestParcelsThatAreRefused(t *testing.T) {
+	h := start(t, options{})
+	to := h.nodes[1].id
+	head := append([]byte{0, 0, 0, 0, 0, 0}, to[:]...)
+	onward := func(door string) []byte {
+		return append(append(append(bytes.Clone(head), to[:]...), byte(len(door))), door...)
+	}
+	for name, c := range map[string]struct {
+		m    rpc.Message
+		want fault.Kind
+	}{
+		"short":             {rpc.Message{Head: head[:10]}, fault.Indeterminate},
+		"damaged":           {rpc.Message{Head: head, Payload: []byte("something")}, fault.Indeterminate},
+		"cut in an address": {rpc.Message{Head: onward("door")[:len(head)+18]}, fault.Indeterminate},
+		"another operation": {rpc.Message{Head: onward(rpc.NodeSubject("meta", "forget", to))}, fault.Denied},
+	} {
+		_, err := h.conn.Call(t.Context(), rpc.Target{Subject: metarpc.RowSubject(0), Nodes: []object.NodeID{to}}, c.m)
+		if !fault.Is(err, c.want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
