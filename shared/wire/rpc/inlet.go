@@ -37,6 +37,8 @@ const (
 	leastRoom = 1 << 20
 	// afterwards is what an answer may take once the caller's budget is used up.
 	afterwards = time.Second
+	// slowAnswerBytes is the least answer that a slow line may hold up for longer than that.
+	slowAnswerBytes = 64 << 10
 )
 
 // Buffers is memory for payloads. *blockcodec.Buffers is one.
@@ -184,6 +186,12 @@ func (in *inlet) exchange(e *endpoint, s *stream.Conn) error {
 	a, began := e.serve(extract(work, f.Trace), Message{Head: f.Head, Payload: payload, TakesFiles: s.PassesFiles()})
 	if !began {
 		return errNobody // the caller has left
+	}
+	if len(a.Payload) >= slowAnswerBytes { // it may take as long as it moves
+		if err := s.SetDeadline(time.Time{}); err != nil {
+			return err
+		}
+		defer newWatch(s, Target{Silence: f.Budget + afterwards}).stop()
 	}
 	err = sendAnswer(s, a)
 	c.buffers.Put(a.Payload)
