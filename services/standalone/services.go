@@ -62,12 +62,20 @@ func (s *server) services(ctx context.Context, before datadir.Access) (admin.Boo
 		return made, err
 	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
+	return s.serve(ctx, n, before)
+}
+
+// serve starts the services once the control state is followed.
+func (s *server) serve(ctx context.Context, n conns, before datadir.Access) (made admin.Bootstrapped, err error) {
 	clock := register.NewClock(register.NewNode(), s.now)
 	rings := process.Rings{Mirror: s.mirror}
-	near := func(n object.NodeID) bool { return n == metaNode }
-	rows := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near})
+	near := func(node object.NodeID) bool { return node == n.meta.Node() }
+	rows := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, Zones: s.zones(n.gateway)})
+	// Only the gateway trades consistency: what decides over bodies and buckets
+	// does not.
+	loose := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, ReadOne: rings.ReadOne, WriteOne: rings.WriteOne, Zones: s.zones(n.gateway)})
 	content, err := blockrpc.NewClient(n.gateway, rings.Blocks, blockrpc.Options{
-		Buffers: s.buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(s.c.Zone),
+		Buffers: s.buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(s.c.Zone), Away: loose.Away,
 	})
 	if err != nil {
 		return made, err
@@ -76,26 +84,31 @@ func (s *server) services(ctx context.Context, before datadir.Access) (admin.Boo
 	if err := s.awaitCluster(ctx, n); err != nil {
 		return made, err
 	}
+	forClients := func(adm *admin.Service) error {
+		if err := s.share(ctx, n); err != nil {
+			return err
+		}
+		if err := s.meta(n); err != nil {
+			return err
+		}
+		if err := s.blocks(n, rows); err != nil {
+			return err
+		}
+		return s.gateway(n, loose, content, adm)
+	}
+	if s.cutOff {
+		if err := s.serveCutOff(ctx, forClients); err != nil {
+			return made, err
+		}
+	}
 	adm, made, err := s.admin(ctx, n, rows, content, before)
+	if err == nil && !s.cutOff {
+		err = forClients(adm)
+	}
 	if err != nil {
 		return made, err
 	}
-	if err := s.share(ctx, n); err != nil {
-		return made, err
-	}
 	s.consolePath = adm.ConsolePath
-	if err := s.meta(n); err != nil {
-		return made, err
-	}
-	if err := s.blocks(n, rows); err != nil {
-		return made, err
-	}
-	// Only the gateway trades consistency: what decides over bodies and buckets
-	// does not.
-	loose := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, ReadOne: rings.ReadOne, WriteOne: rings.WriteOne})
-	if err := s.gateway(n, loose, content, adm); err != nil {
-		return made, err
-	}
 	id := identity("admin", s.c, n.admin, "")
 	id.Node.AdminAddr, id.Node.Targets, id.Node.Seals = s.c.Admin.Addr, adm.Targets(), s.seals
 	if err := s.register(n.admin, id); err != nil {
@@ -118,14 +131,14 @@ func bound(configured string, chosen net.Addr) string {
 }
 
 // admin makes the admin service and, at the first start, the cluster.
-func (s *server) admin(ctx context.Context, n conns, rows metaapi.Rows, content blockapi.Store, before datadir.Access) (*admin.Service, admin.Bootstrapped, error) {
+func (s *server) admin(ctx context.Context, n conns, rows *metaclient.Client, content blockapi.Store, before datadir.Access) (*admin.Service, admin.Bootstrapped, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	var adm *admin.Service
 	err := s.persist(ctx, func() (err error) {
 		adm, err = admin.New(ctx, s.c.Admin, admin.Deps{
 			Conn: n.admin, Mirror: s.mirror, Rows: rows, Blocks: content, Dir: s.c.Dir, Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now,
-			Machines: fellows{s},
+			Machines: fellows{s}, Outages: rows.Outages(),
 		})
 		return err
 	})
@@ -160,7 +173,7 @@ func (s *server) meta(n conns) error {
 	if !s.runs(machines.Meta) {
 		return nil
 	}
-	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Others: true})
+	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Others: true, Stirred: s.mirror.Current})
 	if err != nil {
 		return err
 	}
@@ -195,14 +208,16 @@ func (s *server) blocks(n conns, rows metaapi.Rows) error {
 	return s.register(n.blocks, id)
 }
 
-func (s *server) gateway(n conns, rows metaapi.ItemRows, content blockapi.Store, adm *admin.Service) error {
+func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Store, adm *admin.Service) error {
 	if !s.runs(machines.Gateway) {
 		return nil
 	}
-	gw, err := gateway.New(s.c.Gateway, gateway.Deps{
-		Rows: rows, Blocks: content, Buckets: adm.Buckets(), Management: adm.Management(), View: s.mirror.View, Await: s.mirror.WaitRevision, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now,
-		Bus: n.gateway, Told: adm.SendEvents,
-	})
+	deps := gateway.Deps{
+		Rows: rows, While: rows.While, Blocks: content, View: s.mirror.View, Await: s.mirror.WaitRevision, Telemetry: s.t, Now: s.now, Bus: n.gateway,
+		Fresh: func(ctx context.Context) error { return rows.Outages().Explain(ctx, s.mirror.Fresh) },
+	}
+	administer(&deps, adm, n.gateway)
+	gw, err := gateway.New(s.c.Gateway, deps)
 	if err != nil {
 		return err
 	}

@@ -224,6 +224,7 @@ type server struct {
 	// failing are those of the storage nodes that run.
 	failing []func() error
 	joined  bool // this is the first start since the machine joined
+	cutOff  bool // the control state did not answer at the start: see awaitControlBriefly
 	lacking bool // folders here hold nothing of what is stored
 	// consolePath makes a link that signs in at the console; nil before there is one.
 	consolePath func() string
@@ -296,7 +297,7 @@ func (s *server) keepControl(ctx context.Context) error {
 		if err := s.keeper.follow(); err != nil {
 			return err
 		}
-		return s.awaitControl(ctx)
+		return s.awaitControlBriefly(ctx)
 	}
 	broker, known, err := s.c.startNATS(ctx, s.t)
 	if err != nil {

@@ -139,8 +139,7 @@ func (s *Service) lead(ctx context.Context, n Name) {
 // write writes a batch and notes what became of each.
 func (s *Service) write(ctx context.Context, n Name, batch []*insertion) {
 	// It is no longer one client's alone, and its fate is worth waiting for.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
-	defer cancel()
+	ctx = context.WithoutCancel(ctx) // the table ends a write whose replicas are silent
 	writes, errs, by := make([]*Write, len(batch)), make([]error, len(batch)), make(admissions, 0, len(batch))
 	for i, in := range batch {
 		writes[i] = &in.write

@@ -60,8 +60,6 @@ const (
 	answerCopies = 3
 	// freeBytes of it anyone has without asking.
 	freeBytes = 64 << 10
-	// writeTimeout ends a write whose fate is not known until then.
-	writeTimeout = 10 * time.Second
 	// sliceBytes and sliceRows bound what is asked of the metadata at once. Between
 	// zones a slice takes one or two round trips, whatever its size.
 	sliceBytes = 4 << 20

@@ -169,8 +169,7 @@ func (t *tally) partial(err error, format string, args ...any) error {
 // writeMany writes several rows at once, says what changed, and counts it. The
 // error is that of the first write that failed, if any.
 func (s *Service) writeMany(ctx context.Context, all []*change, t *tally) (err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
-	defer cancel()
+	ctx = context.WithoutCancel(ctx) // the table ends a write whose replicas are silent
 	changes := make([]metaapi.Change, len(all))
 	for i, c := range all {
 		c.errs = make([]error, len(c.writes))

@@ -32,7 +32,7 @@ type Options struct {
 	// AttemptTimeout is how long one try over NATS waits before the replica is
 	// asked again; 5 s by default.
 	AttemptTimeout time.Duration
-	// ReadTimeout is how long one replica may take to send a block past NATS, where it is
+	// ReadTimeout is how long one replica may send nothing of a block past NATS, where it is
 	// not lost, only slow; four times AttemptTimeout by default.
 	ReadTimeout time.Duration
 	// StragglerBytes bounds the blocks on their way to one replica, and those held

@@ -201,11 +201,11 @@ func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes [
 
 // getFrom asks one node and verifies what it says.
 func (c *Client) getFrom(ctx context.Context, node object.NodeID, h object.Hash, m rpc.Message) (fetched, error) {
-	attempt, cancel := context.WithTimeout(ctx, c.opts.ReadTimeout)
-	defer cancel()
+	from := c.bulk(opGet, node)
+	from.Silence = c.opts.ReadTimeout
 	start := time.Now()
 	c.health.asked(node)
-	answer, err := c.caller.Call(attempt, c.bulk(opGet, node), m)
+	answer, err := c.caller.Call(ctx, from, m)
 	if err != nil {
 		switch fault.KindOf(err) {
 		case fault.NotFound, fault.Corrupt, fault.OldEpoch:
@@ -224,6 +224,8 @@ func (c *Client) getFrom(ctx context.Context, node object.NodeID, h object.Hash,
 	}
 	// It was damaged on its way, or on the disk. Over NATS the node looks at what it
 	// sends, and sees to a bad copy.
+	attempt, cancel := context.WithTimeout(ctx, c.opts.ReadTimeout)
+	defer cancel()
 	if answer, err = c.caller.Call(attempt, target(opGet, 0, []object.NodeID{node}), m); err != nil {
 		return fetched{}, err
 	}
