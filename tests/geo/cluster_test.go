@@ -54,7 +54,7 @@ func httpStatus(err error) int {
 }
 
 // eventually tries f again until it succeeds.
-func eventually(t *testing.T, what string, f func(context.Context) error) {
+func eventually(t testing.TB, what string, f func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

@@ -23,8 +23,9 @@ import (
 type Host struct {
 	name, zone string
 	addr       netip.Addr
-	tun        *os.File // the wire's end of eth0
-	ns         *os.File // the namespace
+	tun        *os.File  // the wire's end of eth0
+	ns         *os.File  // the namespace
+	free       time.Time // when the next packet may begin to pass an Uplink; owned by the host's route
 
 	// calls are done one after the other by a thread that lives in the
 	// namespace as long as the host: processes die with the thread that

@@ -38,6 +38,8 @@ type Link struct {
 	// Rate is how many bytes pass in a second from one host to another; 0: as many as
 	// there are.
 	Rate int64
+	// Uplink says that the Rate is that of the sender's line: packets to all hosts share it.
+	Uplink bool
 }
 
 // Network is a set of hosts that reach each other. It is safe for concurrent
@@ -171,6 +173,18 @@ func (n *Network) Carried(from string) (bytes int64) {
 	defer n.mu.RUnlock()
 	for _, w := range n.wires {
 		if w.from.zone == from && w.to.zone != from {
+			bytes += w.bytes.Load()
+		}
+	}
+	return bytes
+}
+
+// Brought is how many bytes all other zones have sent to one, headers included.
+func (n *Network) Brought(to string) (bytes int64) {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	for _, w := range n.wires {
+		if w.to.zone == to && w.from.zone != to {
 			bytes += w.bytes.Load()
 		}
 	}

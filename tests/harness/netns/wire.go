@@ -97,15 +97,19 @@ func (n *Network) send(w *wire, l Link, data []byte) {
 	now := time.Now()
 	begins := now
 	if l.Rate > 0 {
-		if w.free.After(now) {
-			begins = w.free
+		free := &w.free
+		if l.Uplink {
+			free = &w.from.free
+		}
+		if free.After(now) {
+			begins = *free
 		}
 		if begins.Sub(now) > wireQueue {
 			n.dropped.Add(1)
 			return
 		}
 		begins = begins.Add(time.Duration(len(data)) * time.Second / time.Duration(l.Rate))
-		w.free = begins
+		*free = begins
 	}
 	w.bytes.Add(int64(len(data)))
 	due := begins.Add(l.draw())

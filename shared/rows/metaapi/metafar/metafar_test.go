@@ -245,6 +245,23 @@ func TestAnotherHomeStandsIn(t *testing.T) {
 	}
 }
 
+// TestAWriteWithoutAQuorumEnds: the write of an item has no deadline of its own.
+func TestAWriteWithoutAQuorumEnds(t *testing.T) {
+	for _, size := range []int{10, 100_000} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
+			h := start(t, options{})
+			h.nodes[1].hung.Store(true)
+			h.nodes[2].hung.Store(true)
+			began, item := time.Now(), metaapi.RowKey{Table: metaapi.Items, Key: "a"}
+			_, err := h.rows.Put(context.Background(), item, &metaapi.Value{Head: metaapi.AppendItemCounters(nil, metaapi.ItemCounters{}), Body: random(size)})
+			if !fault.Is(err, fault.Indeterminate) || time.Since(began) > time.Minute {
+				t.Errorf("after %v: %v", time.Since(began), err)
+			}
+		})
+	}
+}
+
 func TestFullDisksAreNoUnknownOutcome(t *testing.T) {
 	h := start(t, options{})
 	for _, r := range h.nodes {

@@ -1,0 +1,241 @@
+package geo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/netns"
+)
+
+// home is a machine with one `hangar server`, in a zone of its own.
+type home struct {
+	*netns.Host
+	t     testing.TB
+	dir   string
+	run   *harness.Process
+	s3    *s3.Client // repeats nothing
+	items *items
+}
+
+// homes are three that were made a cluster by `hangar invite` and `hangar join`, with a copy in each.
+type homes struct {
+	net *netns.Network
+	all [3]*home
+}
+
+// lineDelay is half the round trip between two homes.
+const lineDelay = 15 * time.Millisecond
+
+func joinHomes(t testing.TB) *homes {
+	h := &homes{net: netns.New(t)}
+	for i := range h.all {
+		host := h.net.Host(t, fmt.Sprint("machine", i+1), fmt.Sprint("home", i+1))
+		client := &http.Client{Transport: host.Transport()}
+		at := &home{
+			Host: host, t: t, dir: filepath.Join(t.TempDir(), "data"), items: &items{client, "http://127.0.0.1:3904"},
+			s3: harness.SDK("http://127.0.0.1:3900", impatient, func(o *s3.Options) { o.HTTPClient = client }),
+		}
+		if h.all[i] = at; i == 0 {
+			at.start([]string{
+				"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey,
+				"HANGAR_DEFAULT_BUCKET=" + harness.Bucket, "HANGAR_ZONE=" + at.Zone(),
+			}, "server")
+		} else {
+			at.start(nil, append(strings.Fields(h.all[0].must("invite"))[1:], "--zone", at.Zone())...)
+		}
+		at.await("Ctrl-C stops it.")
+	}
+	first := h.all[0]
+	eventually(t, "three machines keep the control state", func(context.Context) error {
+		if out, err := first.command("machine", "list"); err != nil || strings.Count(out, "buckets, keys and layout") != 3 {
+			return errors.New(out)
+		}
+		return nil
+	})
+	first.must("layout", "config", "--copies", "3")
+	first.must("layout", "apply", "--yes", "--wait")
+	h.lines(0)
+	return h
+}
+
+// lines gives each home a line up of so many Mbit/s; 0: as many as there are.
+func (h *homes) lines(mbit int64) {
+	h.net.LinkZones(netns.Link{Delay: lineDelay, Rate: mbit * 1e6 / 8, Uplink: true})
+}
+
+// traffic is what the home with the most has sent and received during some time.
+func (h *homes) traffic(during time.Duration) (most int64) {
+	count := func() (bytes [3]int64) {
+		for i, at := range h.all {
+			bytes[i] = h.net.Carried(at.Zone()) + h.net.Brought(at.Zone())
+		}
+		return bytes
+	}
+	before := count()
+	time.Sleep(during) // for nothing to happen
+	for i, after := range count() {
+		most = max(most, after-before[i])
+	}
+	return most
+}
+
+func (h *home) start(env []string, args ...string) {
+	cmd := exec.Command(harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
+	cmd.Env = append([]string{}, env...)
+	h.run = harness.RunWith(h.t, h.Name(), cmd, h.Start)
+	h.t.Cleanup(h.run.Kill)
+}
+
+// await waits until the server has printed something.
+func (h *home) await(what string) {
+	h.t.Helper()
+	eventually(h.t, h.Name()+" says "+what, func(context.Context) error {
+		if out := h.run.Output(); !strings.Contains(out, what) {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
+func (h *home) command(args ...string) (string, error) {
+	cmd := exec.CommandContext(h.t.Context(), harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
+	var out bytes.Buffer
+	cmd.Env, cmd.Stdout, cmd.Stderr = []string{}, &out, &out
+	err := h.Run(cmd)
+	return out.String(), err
+}
+
+// must repeats a command until it succeeds: the control state may be on its way to three machines.
+func (h *home) must(args ...string) (out string) {
+	h.t.Helper()
+	eventually(h.t, "hangar "+strings.Join(args, " "), func(context.Context) (err error) {
+		if out, err = h.command(args...); err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		return nil
+	})
+	return out
+}
+
+func (h *home) insert(ctx context.Context, key, value string) error {
+	_, err := h.items.do(ctx, http.MethodPut, "/"+key+"?sort_key=s", "", value)
+	return err
+}
+
+// noise does not compress, and is another for each seed.
+func noise(seed, size int) string {
+	b := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{9, byte(seed), byte(seed >> 8)}).Read(b) // never fails
+	return string(b)
+}
+
+// TestJoinedHomes holds the homes that people make against what docs/operations/geo.md says.
+func TestJoinedHomes(t *testing.T) {
+	h := joinHomes(t)
+	t.Run("items cross a slow line once", func(t *testing.T) { itemsCrossOnce(t, h) })
+	t.Run("idle", func(t *testing.T) {
+		// The pulses are 210 bytes a second, and the heartbeats that they stand for would be 2,000
+		// and more. All else comes often only after a change: see BenchmarkIdleHome.
+		const window, most = 2 * time.Second, 1000
+		eventually(t, "the lines are quiet", func(context.Context) error {
+			rate := h.traffic(window) / int64(window/time.Second)
+			if t.Logf("%d bytes a second", rate); rate > most {
+				return fmt.Errorf("a home sends and receives %d bytes a second", rate)
+			}
+			return nil
+		})
+	})
+	t.Run("the others hang", func(t *testing.T) {
+		for _, other := range h.all[1:] {
+			other.run.Signal(syscall.SIGSTOP)
+			defer other.run.Signal(syscall.SIGCONT)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		if err := h.all[0].insert(ctx, "hung", noise(0, 100_000)); err == nil || !strings.Contains(err.Error(), "503") {
+			t.Errorf("an item without a quorum: %v", err)
+		}
+	})
+	t.Run("a home is cut off", func(t *testing.T) { joinedCutOff(t, h) })
+}
+
+func itemsCrossOnce(t *testing.T, h *homes) {
+	const writers, size = 4, 200_000
+	h.lines(2)
+	defer h.lines(0)
+	at := h.all[0]
+	before := h.net.Carried(at.Zone())
+	var writing sync.WaitGroup
+	for i := range writers {
+		writing.Go(func() {
+			if err := at.insert(t.Context(), fmt.Sprint("large", i), noise(i, size)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	writing.Wait()
+	// With connections that are new, and all that the homes tell each other after a change.
+	if crossed := float64(h.net.Carried(at.Zone())-before) / (writers * size); crossed > 1.6 {
+		t.Errorf("%.2f bytes left the home for each byte of an item", crossed)
+	}
+}
+
+// joinedCutOff: a home that is cut off says so and reads on, also after a power failure, while
+// the others change the control state without it.
+func joinedCutOff(t *testing.T, h *homes) {
+	ctx, away, photo := t.Context(), h.all[2], noise(100, 2_500_000)
+	away.must("bucket", "set", harness.Bucket, "--stale-reads", "on")
+	eventually(t, "storing a photo", func(ctx context.Context) error { return put(ctx, away.s3, "photo", photo) })
+	reads := func(ctx context.Context) error {
+		got, err := get(ctx, away.s3, "photo")
+		if err == nil && got != photo {
+			t.Errorf("the photo has %d bytes", len(got))
+		}
+		return err
+	}
+
+	h.net.Cut(away.Zone(), netns.Everyone)
+	defer h.net.Heal()
+	cut := time.Now()
+	err := put(ctx, away.s3, "note", "milk")
+	if httpStatus(err) != http.StatusServiceUnavailable || !strings.Contains(err.Error(), "cut off") || time.Since(cut) > 8*time.Second {
+		t.Errorf("after %v: %v", time.Since(cut), err)
+	}
+	t.Logf("refused after %v", time.Since(cut))
+	if err := reads(ctx); err != nil {
+		t.Error(err)
+	}
+
+	away.run.Kill()
+	away.start(nil, "server")
+	started := time.Now()
+	eventually(t, "a new bucket in the other homes", func(ctx context.Context) error {
+		_, err := h.all[0].s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("meanwhile")})
+		return err
+	})
+	eventually(t, "reading after a power failure", reads)
+	t.Logf("read %v after the start", time.Since(started))
+
+	h.net.Heal()
+	away.await("Ctrl-C stops it.")
+	eventually(t, "writing again", func(ctx context.Context) error { return put(ctx, away.s3, "note", "eggs") })
+	eventually(t, "deleting the new bucket", func(ctx context.Context) error {
+		_, err := away.s3.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: aws.String("meanwhile")})
+		return err
+	})
+}
