@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
 	"hangar.example/hangar.git/services/admin/internal/minioapi"
@@ -43,10 +44,12 @@ type Config struct {
 	S3RootDomain    string `env:"HANGAR_S3_ROOT_DOMAIN" desc:"Domain whose subdomains are buckets, such as .s3.example.org; empty allows path-style requests only"`
 	ACLs            bool   `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Let access control lists, such as public-read, count in all buckets that are made from now on. Set it on gateways and admin processes"`
 	PublicS3        string `env:"HANGAR_CONSOLE_S3_URL" desc:"URL of S3 as browsers of console users reach it, such as https://s3.example.org; empty: the host of the console, on a gateway's port"`
-	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Programs that buckets may send events to, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject; separated by semicolons or lines. A token may follow the address after a space"`
+	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Programs that take events or the audit log, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject (also kafka, amqp, mqtt and redis); separated by semicolons or lines. A token or a password may follow the address after a space"`
 	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that keep a copy of buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
 
 	Seal keyservice.Config
+
+	Audit Audit
 
 	ZoneLimits allowance.Limits `env:"HANGAR_ZONE_LIMITS" desc:"What background work may use of the lines of zones, such as: attic 5Mbit 01-06=40Mbit; office 50Mbit. It is set whenever the process starts, as hangar zone limit does"`
 
@@ -66,8 +69,8 @@ func (c *Config) Validate() error {
 	case c.ControlReplicas < 0 || c.ControlReplicas > 5 || c.ControlReplicas != 0 && c.ControlReplicas%2 == 0:
 		return errors.New("HANGAR_CONTROL_REPLICAS must be 0, 1, 3 or 5")
 	}
-	if _, err := notify.ParseTargets(c.EventTargets); err != nil {
-		return fmt.Errorf("HANGAR_EVENT_TARGETS: %w", err)
+	if _, _, err := c.targets(); err != nil {
+		return err
 	}
 	return c.certificate(nil).Validate()
 }
@@ -128,6 +131,8 @@ type Service struct {
 	drive *coordinator.Driver
 	ops   *ops.Ops
 	day   *ops.Recorder
+	// auditor records changes; nil without Deps.Rows.
+	auditor *auditor.Auditor
 	// notify sends events; nil without targets.
 	notify *notify.Sender
 	http   *httpapi.Server
@@ -170,10 +175,11 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		Store:  store, Mirror: deps.Mirror, Fleet: s.fleet, Driver: s.drive, Rows: deps.Rows, LeftRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
 		Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now,
 	})
+	s.auditor = s.newAuditor()
 	s.day = ops.NewRecorder(s.ops, deps.Dir)
 	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})
 	s.http = httpapi.New(httpapi.Options{
-		Ops: s.ops, Day: s.day, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
+		Ops: s.ops, Day: s.day, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
 	})
 	return s, nil
 }
@@ -191,10 +197,12 @@ func (s *Service) Propose(ctx context.Context, roles []control.Role) error {
 }
 
 // Buckets is what gateways of the same process may use without rpc.
-func (s *Service) Buckets() adminapi.Buckets { return ops.S3Buckets{Ops: s.ops} }
+func (s *Service) Buckets() adminapi.Buckets { return s.auditor.Buckets(ops.S3Buckets{Ops: s.ops}) }
 
 // Management is the same for calls of MinIO's admin API.
-func (s *Service) Management() adminapi.Management { return minioapi.API{Ops: s.ops} }
+func (s *Service) Management() adminapi.Management {
+	return s.auditor.Management(minioapi.API{Ops: s.ops})
+}
 
 // ConsolePath is the path of a link that signs in at the console once.
 func (s *Service) ConsolePath() string { return s.http.ConsolePath() }
@@ -239,6 +247,7 @@ func (s *Service) Run(ctx context.Context) error {
 			g.Go("events", s.notify.Run)
 			g.Defer("targets of events", func(context.Context) error { s.notify.Close(); return nil })
 		}
+		s.keepLogs(g)
 		set, rules, err := s.background(g)
 		if err != nil {
 			return errors.Join(err, ln.Close())

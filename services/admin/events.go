@@ -12,12 +12,12 @@ import (
 
 // knowTargets makes what sends events, if this process knows any targets.
 func (s *Service) knowTargets() error {
-	targets, err := notify.ParseTargets(s.cfg.EventTargets)
+	targets, audited, err := s.cfg.targets()
 	if err != nil || len(targets) == 0 || s.deps.Rows == nil {
 		return err
 	}
 	s.notify = notify.New(notify.Options{
-		Rows: s.deps.Rows, View: s.deps.Mirror.View, Updated: s.deps.Mirror.Updated, Targets: targets, Log: s.deps.Log,
+		Rows: s.deps.Rows, View: s.deps.Mirror.View, Updated: s.deps.Mirror.Updated, Targets: targets, Audit: audited, Log: s.deps.Log,
 		Mine: func(ctx context.Context, t setting.Target) bool { return s.ops.Sends(ctx, t.String()) },
 	})
 	if s.deps.Warn != nil {

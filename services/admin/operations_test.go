@@ -73,6 +73,7 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 	walkWorkers(t, do, all, metaID, blocksID)
 	walkBlocks(t, do, all, blocksID)
 	walkCopies(t, do)
+	walkLogs(do)
 
 	do(200, "Health", "", nil)
 	do(200, "Metrics", "", nil)
@@ -81,6 +82,15 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 			t.Errorf("%s was not called, or never answered well", name)
 		}
 	}
+}
+
+func walkLogs(do doing) {
+	id := do(200, "CreateBucket", "", m{"globalAlias": "told"}).json["id"].(string)
+	do(200, "UpdateBucket", "?id="+id, m{"settings": m{"notifications": []m{{"id": "a", "arn": "arn:hangar:sqs::orders:webhook", "events": []string{"s3:ObjectCreated:*"}}}}})
+	do(200, "ListEventRoutes", "", nil)
+	do(200, "DropEvents", "", m{"target": "orders", "bucket": "told"})
+	do(200, "ListAuditEntries", "", nil)
+	do(200, "GetUsage", "?by=bucket,day", nil)
 }
 
 type doing func(status int, name, query string, in any) answer
@@ -95,6 +105,9 @@ func walkCluster(do doing, metaID object.NodeID) {
 	do(200, "SendTestEvent", "", m{"target": "orders"})
 	do(400, "InitCluster", "", m{"nodes": []m{}})
 	do(200, "InitCluster", "", m{"nodes": []m{}, "accessKeyId": "GKfirstaccesskey", "secretAccessKey": "thesecretofthefirstkey"})
+	do(404, "DropEvents", "", m{"target": "orders", "bucket": "none"})
+	do(400, "GetUsage", "?by=hour,day", nil)
+	do(400, "ListAuditEntries", "?since=yesterday", nil)
 	do(200, "ConnectClusterNodes", "", []string{metaID.String() + "@10.0.0.1:3901", "nonsense"})
 	do(200, "InviteMachine", "", m{"addresses": []string{"home.example.org:3901"}})
 	do(200, "ListMachines", "", nil)

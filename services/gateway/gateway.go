@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/gateway/internal/trail"
 	"hangar.example/hangar.git/services/gateway/internal/watch"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -76,6 +77,8 @@ type Config struct {
 	OIDCIssuer     string          `env:"HANGAR_OIDC_ISSUER" desc:"Address of an OpenID Connect provider whose users get temporary keys (AssumeRoleWithWebIdentity)"`
 	OIDCClient     string          `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
 	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose rights a user gets"`
+	AuditRequests  trail.Audited   `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Requests of clients that the audit log records: off, writes (those that may change something) or all"`
+	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
 	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"100663296" desc:"Memory for data that is read ahead from block nodes, in bytes or as 96MiB"`
 
 	// Seal is for process.Unlock: a gateway has the keys of its View.
@@ -157,6 +160,7 @@ type Gateway struct {
 	traffic traffic
 	trace   minioadmin.Trace
 	watch   *watch.Hub
+	trail   *trail.Trail // set before the first request is served
 }
 
 // New makes a gateway. It starts nothing.
@@ -224,6 +228,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(group *lifecycle.Group) error {
 		group.Go("clean-up after objects", store.Run)
 		group.Go("who watches buckets", g.watch.Run)
+		g.keepTrail(group, api, seen)
 		group.Go("S3 API", func(ctx context.Context) error { return server.Serve(ctx, ln) })
 		g.addr = ln.Addr()
 		if err := g.serveK2V(ctx, group, conf); err != nil {
@@ -244,7 +249,7 @@ func (g *Gateway) apiOptions(seen *metrics) webapi.Options {
 	return webapi.Options{
 		View: func() access.Directory { return g.deps.View() }, Await: g.deps.Await, Fresh: g.deps.Fresh, Region: g.deps.View().Cluster.Region,
 		Log: t.Logger, Tracer: t.Tracers.Tracer("hangar/services/gateway"), TraceNames: g.cfg.TraceNames,
-		Observe: func(o webapi.Outcome) { seen.observe(o); g.traffic.observe(o); g.trace.Observe(o) }, Now: g.deps.Now, TrustedProxies: g.cfg.TrustedProxies,
+		Observe: func(o webapi.Outcome) { seen.observe(o); g.traffic.observe(o); g.trace.Observe(o); g.trail.Observe(&o) }, Now: g.deps.Now, TrustedProxies: g.cfg.TrustedProxies,
 		TLSVersionHeader: g.cfg.ProxyTLS, BehindTLS: g.cfg.BehindTLS,
 	}
 }

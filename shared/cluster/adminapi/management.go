@@ -49,7 +49,7 @@ var _ Management = (*Client)(nil)
 
 // Manage implements Management.
 func (c *Client) Manage(ctx context.Context, in ManagementCall) (a ManagementAnswer, err error) {
-	m, err := c.send(ctx, opSet, setRequest{KeyID: in.KeyID, Rules: ofSettings, Call: &in})
+	m, err := c.send(ctx, opSet, setRequest{KeyID: in.KeyID, Rules: ofSettings, Call: &in, origin: originOf(ctx)})
 	switch fault.KindOf(err) {
 	case fault.Invalid, fault.NotFound: // a process that knows no calls took it for rules of no bucket
 		return a, fault.New(fault.NotImplemented, "the admin service is of an earlier version, which does not know mc admin")

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -19,6 +20,7 @@ type (
 	createRequest struct {
 		KeyID string `json:"keyId"`
 		Name  string `json:"name"`
+		origin
 	}
 	createAnswer struct {
 		Bucket object.BucketID `json:"bucket"`
@@ -26,6 +28,7 @@ type (
 	deleteRequest struct {
 		KeyID  string          `json:"keyId"`
 		Bucket object.BucketID `json:"bucket"`
+		origin
 	}
 	// setRequest changes settings of a bucket, or creates one that has them.
 	setRequest struct {
@@ -39,9 +42,16 @@ type (
 		Rules json.RawMessage `json:"rules"`
 		// Call, if set, is all that is asked for.
 		Call *ManagementCall `json:"call,omitempty"`
+		origin
+	}
+	// origin is the client's request, for the audit log.
+	origin struct {
+		Origin audit.Origin `json:"origin,omitzero"`
 	}
 	empty struct{}
 )
+
+func originOf(ctx context.Context) origin { return origin{audit.OriginOf(ctx)} }
 
 // maxRequest bounds a request, in bytes: the longest that a bucket's lifecycle
 // rules may be, and what wraps them.
@@ -73,16 +83,16 @@ func Serve(srv rpc.Server, b Buckets, m Management) (stop func(), err error) {
 	set := handler(func(ctx context.Context, q setRequest) (createAnswer, error) { return q.serve(ctx, b, "cors") })
 	for op, h := range map[string]rpc.Handler{
 		opCreate: handler(func(ctx context.Context, q createRequest) (createAnswer, error) {
-			id, err := b.Create(ctx, q.KeyID, q.Name)
+			id, err := b.Create(audit.From(ctx, q.Origin), q.KeyID, q.Name)
 			return createAnswer{Bucket: id}, err
 		}),
 		opDelete: handler(func(ctx context.Context, q deleteRequest) (empty, error) {
-			return empty{}, b.Delete(ctx, q.KeyID, q.Bucket)
+			return empty{}, b.Delete(audit.From(ctx, q.Origin), q.KeyID, q.Bucket)
 		}),
 		opLifecycle: handler(func(ctx context.Context, q setRequest) (createAnswer, error) { return q.serve(ctx, b, "lifecycle") }),
 		opSet: func(ctx context.Context, in rpc.Message) (rpc.Message, error) {
 			if q, err := decode[setRequest](in.Head); err == nil && q.Call != nil {
-				return manage(ctx, m, *q.Call)
+				return manage(audit.From(ctx, q.Origin), m, *q.Call)
 			}
 			return set(ctx, in)
 		},
@@ -99,7 +109,7 @@ func Serve(srv rpc.Server, b Buckets, m Management) (stop func(), err error) {
 
 // serve does what is asked; rules names the setting that Rules is about.
 func (q *setRequest) serve(ctx context.Context, b Buckets, rules string) (a createAnswer, err error) {
-	settings := q.Settings
+	ctx, settings := audit.From(ctx, q.Origin), q.Settings
 	if len(settings) == 0 {
 		settings = []setting.Change{{Name: rules, Value: q.Rules}}
 	}
@@ -151,22 +161,22 @@ func NewClient(c rpc.Caller) *Client { return &Client{c} }
 // Create implements Buckets.
 func (c *Client) Create(ctx context.Context, keyID, name string, settings ...setting.Change) (object.BucketID, error) {
 	if len(settings) > 0 {
-		a, err := call[createAnswer](ctx, c.caller, opSet, setRequest{KeyID: keyID, Name: name, Settings: settings, Rules: ofSettings})
+		a, err := call[createAnswer](ctx, c.caller, opSet, setRequest{KeyID: keyID, Name: name, Settings: settings, Rules: ofSettings, origin: originOf(ctx)})
 		return a.Bucket, err
 	}
-	a, err := call[createAnswer](ctx, c.caller, opCreate, createRequest{keyID, name})
+	a, err := call[createAnswer](ctx, c.caller, opCreate, createRequest{keyID, name, originOf(ctx)})
 	return a.Bucket, err
 }
 
 // Delete implements Buckets.
 func (c *Client) Delete(ctx context.Context, keyID string, bucket object.BucketID) error {
-	_, err := call[empty](ctx, c.caller, opDelete, deleteRequest{keyID, bucket})
+	_, err := call[empty](ctx, c.caller, opDelete, deleteRequest{keyID, bucket, originOf(ctx)})
 	return err
 }
 
 // Set implements Buckets.
 func (c *Client) Set(ctx context.Context, keyID string, bucket object.BucketID, settings ...setting.Change) error {
-	op, q := opSet, setRequest{KeyID: keyID, Bucket: bucket, Settings: settings, Rules: ofSettings}
+	op, q := opSet, setRequest{KeyID: keyID, Bucket: bucket, Settings: settings, Rules: ofSettings, origin: originOf(ctx)}
 	// While a cluster is upgraded an admin process of the first release may answer.
 	if len(settings) == 1 && (settings[0].Name == "cors" || settings[0].Name == "lifecycle") {
 		if l, _, err := settings[0].Needs(); err == nil && l == feature.Released {

@@ -204,7 +204,7 @@ func (s *Store) write(ctx context.Context, key string, e entry, expect Revision)
 	if err != nil {
 		return 0, err
 	}
-	return s.writeAfter(ctx, key, e, expect, known)
+	return s.writeObserved(ctx, key, e, expect, known)
 }
 
 // writeAfter is write to a stream that must have come past the revision known.

@@ -52,7 +52,17 @@ func (t Target) String() string { return t.Kind + ":" + t.Name }
 const (
 	WebhookTarget = "webhook"
 	NATSTarget    = "nats"
+	KafkaTarget   = "kafka"
+	AMQPTarget    = "amqp"
+	MQTTTarget    = "mqtt"
+	RedisTarget   = "redis"
 )
+
+// targetLevels are the feature levels from which processes leave notes for each kind of target.
+var targetLevels = map[string]feature.Level{
+	WebhookTarget: feature.Events, NATSTarget: feature.Events,
+	KafkaTarget: feature.Replicas, AMQPTarget: feature.Replicas, MQTTTarget: feature.Replicas, RedisTarget: feature.Replicas,
+}
 
 // MinIO is whose form of events a target gets that is named as MinIO names it.
 const MinIO = "minio"
@@ -62,7 +72,7 @@ const MinIO = "minio"
 func ParseTarget(arn string) (t Target, form string, err error) {
 	parts := strings.Split(arn, ":")
 	if len(parts) != 6 || parts[0] != "arn" || parts[2] != "sqs" || parts[4] == "" || len(parts[4]) > maxTargetName ||
-		parts[5] != WebhookTarget && parts[5] != NATSTarget {
+		targetLevels[parts[5]] == 0 {
 		return t, "", unknownTarget(arn)
 	}
 	return Target{Kind: parts[5], Name: parts[4]}, parts[1], nil
@@ -106,8 +116,19 @@ var notifications = &definition[Notifications, notificationDocument]{
 	}},
 	in:    func(s *Settings) *Notifications { return &s.Notifications },
 	valid: validNotifications,
+	from:  notificationsLevel,
 	read:  func(d *notificationDocument) (Notifications, error) { return d.read() },
 	write: writeNotifications,
+}
+
+func notificationsLevel(all Notifications) feature.Level {
+	level := feature.Events
+	for i := range all {
+		if t, _, err := ParseTarget(all[i].ARN); err == nil {
+			level = max(level, targetLevels[t.Kind])
+		}
+	}
+	return level
 }
 
 func validNotifications(all Notifications) error {

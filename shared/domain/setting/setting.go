@@ -36,10 +36,11 @@ type Settings struct {
 	Encryption        *Encryption        `json:"encryption,omitempty"`
 	StaleReads        StaleReads         `json:"staleReads,omitempty"`
 	Notifications     Notifications      `json:"notifications,omitempty"`
+	Logging           *Logging           `json:"logging,omitempty"`
 }
 
 // kinds are all settings there are. One that needs another comes after it.
-var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications}
+var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications, logging}
 
 // What S3 calls that which is wrong. They are wrapped in a *fault.Error of kind
 // Invalid; test with errors.Is. Without any it is an invalid request.

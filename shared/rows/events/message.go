@@ -87,11 +87,21 @@ func NameOf(e *outbox.Entry) (string, error) {
 
 // Tell writes the message about a change.
 func (p *Place) Tell(e *outbox.Entry) ([]byte, error) {
+	r, event, err := p.Record(e)
+	if err != nil {
+		return nil, err
+	}
+	b, err := json.Marshal(Message{EventName: event, Key: p.Bucket + "/" + e.Key, Records: []Record{r}})
+	return b, fault.Wrap(fault.Internal, err, "encode an event")
+}
+
+// Record returns the record of a change, and the full name of its event.
+func (p *Place) Record(e *outbox.Entry) (r Record, event string, err error) {
 	var c Change
 	if err := json.Unmarshal(e.Change, &c); err != nil {
-		return nil, fault.Wrap(fault.Corrupt, err, "a change of %q", e.Key)
+		return r, "", fault.Wrap(fault.Corrupt, err, "a change of %q", e.Key)
 	}
-	r := Record{
+	r = Record{
 		EventVersion: "2.1", EventSource: "aws:s3", Region: p.Region, Time: c.Time.UTC().Format(timeFormat),
 		Name: strings.TrimPrefix(c.Event, "s3:"), User: identity{c.Key},
 		RequestParameters: map[string]string{"sourceIPAddress": c.Address},
@@ -109,6 +119,5 @@ func (p *Place) Tell(e *outbox.Entry) ([]byte, error) {
 		r.RequestParameters["principalId"], r.RequestParameters["region"] = c.Key, p.Region
 		r.S3.Object.Key = url.QueryEscape(e.Key)
 	}
-	b, err := json.Marshal(Message{EventName: c.Event, Key: p.Bucket + "/" + e.Key, Records: []Record{r}})
-	return b, fault.Wrap(fault.Internal, err, "encode an event")
+	return r, c.Event, nil
 }

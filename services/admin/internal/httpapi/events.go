@@ -2,6 +2,15 @@ package httpapi
 
 import "hangar.example/hangar.git/shared/cluster/adminv2"
 
+// eventOperations are those about targets of events.
+func eventOperations() []operation {
+	return []operation{
+		read("ListEventRoutes", tagCluster, "Which programs are to hear of changes in buckets, and what they have yet to take. An extension.", listEventRoutes),
+		write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent),
+		write("DropEvents", tagCluster, "Throws away events that wait for a target, which then never hears of them. An extension.", dropEvents),
+	}
+}
+
 func listEventRoutes(c call) (adminv2.EventRoutes, error) {
 	out := adminv2.EventRoutes{Targets: []string{}, Routes: []adminv2.EventRoute{}}
 	routes, err := c.s.ops.EventRoutes(c.ctx)
@@ -12,11 +21,19 @@ func listEventRoutes(c call) (adminv2.EventRoutes, error) {
 	v := c.s.ops.View()
 	for _, r := range routes {
 		out.Routes = append(out.Routes, adminv2.EventRoute{
-			BucketID: adminv2.Bucket(r.Bucket), Aliases: append([]string{}, v.GlobalAliases(r.Bucket)...), Target: r.Target, Known: r.Known,
-			Waiting: r.Waiting, Oldest: r.Oldest, Problem: r.Problem,
+			BucketID: adminv2.Bucket(r.Bucket), Aliases: append([]string{}, v.GlobalAliases(r.Bucket)...), Target: r.Target.String(), Known: r.Known,
+			Waiting: r.Waiting, Oldest: r.Oldest, Problem: r.Problem, Name: r.Name, Ended: r.Ended, OldestKey: r.OldestKey,
 		})
 	}
 	return out, nil
+}
+
+func dropEvents(c call, in adminv2.EventsToDrop) (out adminv2.DroppedEvents, err error) {
+	if in.Target == "" || in.Bucket == "" {
+		return out, invalid("give a target and a bucket")
+	}
+	out.Dropped, out.More, err = c.s.ops.DropEvents(c.ctx, in.Target, in.Bucket, in.Key)
+	return out, err
 }
 
 func sendTestEvent(c call, in adminv2.TestEvent) (adminv2.Done, error) {

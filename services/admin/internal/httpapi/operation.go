@@ -12,6 +12,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -58,6 +59,7 @@ func write[In, Out any](name, tag, summary string, do func(call, In) (Out, error
 			if err != nil {
 				return nil, err
 			}
+			c.noteBody(name, params, in)
 			return do(c, in)
 		},
 	}
@@ -118,6 +120,8 @@ type call struct {
 	token *control.Token
 	// maxBody is the most bytes that the body may have.
 	maxBody int
+	// entry is the request's entry in the audit log; nil if it has none.
+	entry *auditor.Request
 }
 
 // applied notes on the answer whether a change is applied everywhere.
@@ -155,8 +159,9 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 		return err
 	}
 	s.ops.Look(ctx)
-	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody})
-	if err != nil {
+	ctx, entry := s.beginEntry(ctx, c, &o, token)
+	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, entry: entry})
+	if endEntry(ctx, entry, err); err != nil {
 		return err
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")

@@ -64,8 +64,6 @@ func operations() []operation {
 		read("GetClusterStatistics", tagCluster, "What the cluster holds and how much room is left.", getClusterStatistics),
 		read("GetClusterHistory", tagCluster, "What the cluster served and held in the last day, and serves now. An extension.", getClusterHistory, ofZone, ofPlace),
 		write("SetZoneLimit", tagCluster, "Limits what background work sends to and from a zone; without a limit in it, ends that. GetClusterStatus tells the limits. An extension.", setZoneLimit),
-		read("ListEventRoutes", tagCluster, "Which programs are to hear of changes in buckets, and what they have yet to take. An extension.", listEventRoutes),
-		write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent),
 		write("PlanCluster", tagCluster, "What a cluster would hold and survive. It need not exist. An extension.", planCluster),
 		write("InitCluster", tagCluster, "Gives a new cluster its first layout, access key and bucket. May be repeated: what is there, or was deleted, stays so. An extension.", initCluster),
 		write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes),
@@ -140,7 +138,7 @@ func operations() []operation {
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
 		large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...)),
 		write("ReferenceBlocks", tagBackup, "Keeps blocks for an object too, if all of them are there.", referenceBlocks),
-	}, sealOperations())
+	}, sealOperations(), eventOperations(), auditOperations())
 }
 
 // special are the operations outside of /v2/.

@@ -24,7 +24,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/httpdeadline"
 )
@@ -54,6 +56,9 @@ type Options struct {
 	Ops *ops.Ops
 	// Day remembers the last day; required.
 	Day *ops.Recorder
+	// Auditor records changes; nil: nobody does. Proxies are believed about who asks.
+	Auditor *auditor.Auditor
+	Proxies config.Networks
 	// AdminToken gives access to everything; required.
 	AdminToken string
 	// MetricsToken guards /metrics; empty leaves it open.
@@ -75,6 +80,8 @@ type Server struct {
 	app          *fiber.App
 	ops          *ops.Ops
 	day          *ops.Recorder
+	auditor      *auditor.Auditor
+	proxies      config.Networks
 	adminToken   [32]byte // SHA-256, so that comparing leaks no length
 	metricsToken *[32]byte
 	checks       *telemetry.Health
@@ -90,7 +97,7 @@ type Server struct {
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
-	s := &Server{ops: o.Ops, day: o.Day, adminToken: sha256.Sum256([]byte(o.AdminToken)), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), names: map[string]bool{}, log: o.Log}
+	s := &Server{ops: o.Ops, day: o.Day, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), names: map[string]bool{}, log: o.Log}
 	if s.log == nil {
 		s.log = slog.Default()
 	}

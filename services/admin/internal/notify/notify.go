@@ -1,6 +1,6 @@
-// Package notify sends what changes in buckets to the programs that are to hear of it. It
-// keeps nothing itself: what a program has not taken waits in an outbox (package outbox), from
-// where another process goes on if this one ends.
+// Package notify sends events of buckets, and entries of the audit log, to the programs that
+// are to hear of them. It keeps nothing itself: what a program has not taken waits in an outbox
+// (package outbox), from where another process goes on if this one ends.
 package notify
 
 import (
@@ -15,10 +15,12 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
@@ -33,8 +35,10 @@ type Options struct {
 	// Mine reports whether this process is the one to send to a target: of all that could,
 	// one should, or the target hears of things more than once.
 	Mine    func(context.Context, setting.Target) bool
-	Targets map[setting.Target]Target
-	Log     *slog.Logger
+	Targets map[setting.Target]target.Target
+	// Audit are the targets that take the audit log; may be empty.
+	Audit []setting.Target
+	Log   *slog.Logger
 }
 
 // Sender sends. Safe for concurrent use.
@@ -42,7 +46,7 @@ type Sender struct {
 	o Options
 
 	mu     sync.Mutex
-	routes map[route]*courier // guarded by mu
+	routes map[Route]*courier // guarded by mu
 	counts map[setting.Target]*Count
 }
 
@@ -55,19 +59,9 @@ type Count struct {
 	Gaps int64
 }
 
-// route is what one target is to hear of: the changes in a bucket.
-type route struct {
-	bucket object.BucketID
-	target setting.Target
-}
-
-func compare(a, b route) int {
-	return cmp.Or(slices.Compare(a.bucket[:], b.bucket[:]), cmp.Compare(a.target.String(), b.target.String()))
-}
-
 // New returns a Sender.
 func New(o Options) *Sender {
-	return &Sender{o: o, routes: map[route]*courier{}, counts: map[setting.Target]*Count{}}
+	return &Sender{o: o, routes: map[Route]*courier{}, counts: map[setting.Target]*Count{}}
 }
 
 // Run sends until ctx ends. While no bucket has notifications, it only looks at changes of the
@@ -75,6 +69,7 @@ func New(o Options) *Sender {
 func (s *Sender) Run(ctx context.Context) error {
 	var working sync.WaitGroup
 	defer working.Wait()
+	working.Go(func() { s.resume(ctx, &working) })
 	for ctx.Err() == nil {
 		updated, began := s.o.Updated(), time.Now()
 		for r := range s.wanted() {
@@ -92,15 +87,20 @@ func (s *Sender) Run(ctx context.Context) error {
 }
 
 // wanted are the routes of all buckets to the targets that this process knows.
-func (s *Sender) wanted() map[route]bool {
-	all := map[route]bool{}
+func (s *Sender) wanted() map[Route]bool {
+	all := map[Route]bool{}
 	if len(s.o.Targets) == 0 {
 		return all
+	}
+	for _, t := range s.o.Audit {
+		for _, l := range audit.Logs {
+			all[Route{l.Bucket(), t}] = true
+		}
 	}
 	for _, b := range s.o.View().Buckets() {
 		for t := range targets(b) {
 			if s.o.Targets[t] != nil {
-				all[route{b.ID, t}] = true
+				all[Route{b.ID, t}] = true
 			}
 		}
 	}
@@ -126,34 +126,34 @@ func Targets(b *control.Bucket) []setting.Target {
 	return slices.SortedFunc(maps.Keys(targets(b)), func(a, b setting.Target) int { return cmp.Compare(a.String(), b.String()) })
 }
 
-// Oldest is when the first of the changes happened that wait in an outbox, as far as its first
-// page tells; the zero time if none does.
-func Oldest(ctx context.Context, q *outbox.Queue) (at time.Time, err error) {
+// Oldest is the object and the time of the first change that waits in an outbox, as far as the
+// first page tells; the zero time if no change waits.
+func Oldest(ctx context.Context, q *outbox.Queue) (key string, at time.Time, err error) {
 	waiting, err := q.Next(ctx, "")
 	for _, e := range waiting.Entries {
 		var c events.Change
 		if json.Unmarshal(e.Change, &c) == nil && (at.IsZero() || c.Time.Before(at)) {
-			at = c.Time
+			key, at = e.Key, c.Time
 		}
 	}
-	return at, err
+	return key, at, err
 }
 
 // Test sends a target a message that says it is a test. The target is named as in
 // setting.Target, or by its name alone if only one has it.
-func (s *Sender) Test(ctx context.Context, target string, now time.Time) error {
-	var found []Target
+func (s *Sender) Test(ctx context.Context, name string, now time.Time) error {
+	var found []target.Target
 	for t, to := range s.o.Targets {
-		if t.String() == target || t.Name == target {
+		if t.String() == name || t.Name == name {
 			found = append(found, to)
 		}
 	}
 	if len(found) != 1 {
-		return fault.New(fault.NotFound, "%q is none of the targets that this process knows: %s", target, strings.Join(s.Known(), ", "))
+		return fault.New(fault.NotFound, "%q is none of the targets that this process knows: %s", name, strings.Join(s.Known(), ", "))
 	}
 	message, err := json.Marshal(map[string]string{"Service": "Hangar", "Event": "s3:TestEvent", "Time": now.UTC().Format(time.RFC3339)})
 	if err == nil {
-		err = found[0].Send(ctx, message)
+		err = found[0].Send(ctx, target.Message{Body: message})
 	}
 	if err != nil {
 		return fault.New(fault.Unavailable, "the target did not take the test event: %v", err)
@@ -162,13 +162,13 @@ func (s *Sender) Test(ctx context.Context, target string, now time.Time) error {
 }
 
 // start has a courier go a route, unless one does.
-func (s *Sender) start(ctx context.Context, working *sync.WaitGroup, r route) {
+func (s *Sender) start(ctx context.Context, working *sync.WaitGroup, r Route) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.routes[r] != nil {
 		return
 	}
-	c := &courier{s: s, route: r, queue: events.Queue(s.o.Rows, r.bucket, r.target), woken: make(chan struct{}, 1)}
+	c := &courier{s: s, Route: r, queue: r.Queue(s.o.Rows), woken: make(chan struct{}, 1)}
 	s.routes[r] = c
 	working.Go(func() { c.run(ctx) })
 }
@@ -178,7 +178,7 @@ func (s *Sender) Wake(b object.BucketID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for t := range s.o.Targets {
-		if c := s.routes[route{b, t}]; c != nil {
+		if c := s.routes[Route{b, t}]; c != nil {
 			select {
 			case c.woken <- struct{}{}:
 			default:
@@ -195,7 +195,7 @@ func (s *Sender) end(c *courier) bool {
 	if c.wanted() {
 		return false
 	}
-	delete(s.routes, c.route)
+	delete(s.routes, c.Route)
 	return true
 }
 
@@ -218,9 +218,9 @@ func (s *Sender) Counts() map[setting.Target]Count {
 		all[t] = *c
 	}
 	for r, c := range s.routes {
-		sum := all[r.target]
+		sum := all[r.Target]
 		sum.Waiting += c.waiting
-		all[r.target] = sum
+		all[r.Target] = sum
 	}
 	return all
 }
@@ -231,15 +231,10 @@ func (s *Sender) Warnings() (all []string) {
 	defer s.mu.Unlock()
 	for _, r := range slices.SortedFunc(maps.Keys(s.routes), compare) {
 		if c := s.routes[r]; c.problem != "" {
-			all = append(all, About(r.target, r.bucket)+" since "+c.since.UTC().Format(time.RFC3339)+": "+c.problem)
+			all = append(all, fmt.Sprintf("%s since %s (%d wait): %s", r.About(), c.since.UTC().Format(time.RFC3339), c.waiting, c.problem))
 		}
 	}
 	return all
-}
-
-// About begins the warning that a target does not take the events of a bucket.
-func About(t setting.Target, b object.BucketID) string {
-	return fmt.Sprintf("%s has not taken events of bucket %s", t, b)
 }
 
 // Known lists the targets that this process can send to, by name.

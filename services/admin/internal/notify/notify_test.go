@@ -6,10 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -27,9 +32,9 @@ type picky struct {
 	taken  map[string][]string   // events by key, guarded by mu
 }
 
-func (p *picky) Send(_ context.Context, message []byte) error {
+func (p *picky) Send(_ context.Context, message target.Message) error {
 	var m struct{ EventName, Key string }
-	if err := json.Unmarshal(message, &m); err != nil {
+	if err := json.Unmarshal(message.Body, &m); err != nil {
 		return err
 	}
 	p.mu.Lock()
@@ -43,15 +48,16 @@ func (p *picky) Send(_ context.Context, message []byte) error {
 
 func (p *picky) Close() {}
 
-// TestPasses: what a target refuses waits, with all that follows of the same object, and a
-// target that takes nothing is left alone soon.
-func TestPasses(t *testing.T) {
-	to, rows, bucket := setting.Target{Kind: setting.WebhookTarget, Name: "orders"}, metatest.NewRows(), object.BucketID{1}
-	p := &picky{taken: map[string][]string{}, refuse: func(string) bool { return true }}
-	s := New(Options{Rows: rows, Targets: map[setting.Target]Target{to: p}, Log: slog.New(slog.DiscardHandler)})
-	c := &courier{s: s, route: route{bucket, to}, queue: events.Queue(rows, bucket, to), place: events.Place{Bucket: "photos"}}
-	s.routes[c.route] = c
-	const objects = 50
+const objects = 50
+
+var to = setting.Target{Kind: setting.WebhookTarget, Name: "orders"}
+
+// behind returns the courier of a bucket in which each of some objects was put and then copied.
+func behind(t *testing.T, taker target.Target) (*Sender, *courier) {
+	rows, r := metatest.NewRows(), Route{object.BucketID{1}, to}
+	s := New(Options{Rows: rows, Targets: map[setting.Target]target.Target{to: taker}, Log: slog.New(slog.DiscardHandler)})
+	c := &courier{s: s, Route: r, queue: r.Queue(rows), place: events.Place{Bucket: "photos"}}
+	s.routes[r] = c
 	for _, event := range []string{events.Put, events.Copy} {
 		ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note {
 			n, err := outbox.Leave(to.String(), 0, &events.Change{Event: event})
@@ -61,11 +67,19 @@ func TestPasses(t *testing.T) {
 			return []register.Note{n}
 		})
 		for i := range objects {
-			if _, err := rows.Put(ctx, metaapi.RowKey{Table: metaapi.Objects, Bucket: bucket, Key: fmt.Sprint(i)}, nil); err != nil {
+			if _, err := rows.Put(ctx, metaapi.RowKey{Table: metaapi.Objects, Bucket: r.Bucket, Key: fmt.Sprint(i)}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
+	return s, c
+}
+
+// TestPasses: what a target refuses waits, with all that follows of the same object, and a
+// target that takes nothing is left alone soon.
+func TestPasses(t *testing.T) {
+	p := &picky{taken: map[string][]string{}, refuse: func(string) bool { return true }}
+	s, c := behind(t, p)
 	if sent, err := c.pass(t.Context()); sent != 0 || err == nil || p.calls > giveUp+atOnce || len(s.Warnings()) != 1 || s.Counts()[to].Waiting != 2*objects {
 		t.Errorf("a target that is down: %d sent in %d calls, %v; %v %v", sent, p.calls, err, s.Warnings(), s.Counts())
 	}
@@ -84,5 +98,80 @@ func TestPasses(t *testing.T) {
 	}
 	if len(p.taken) != objects {
 		t.Errorf("it heard of %d objects", len(p.taken))
+	}
+}
+
+// TestRefusedEventsHoldNoOthersUp: however many objects with refused events come first, the
+// others get their turn, and an operator can drop the refused events.
+func TestRefusedEventsHoldNoOthersUp(t *testing.T) {
+	p := &picky{taken: map[string][]string{}, refuse: func(key string) bool { return key != "photos/9" }}
+	s, c := behind(t, p)
+	for passes := 0; len(p.taken) == 0; passes++ {
+		if _, err := c.pass(t.Context()); err == nil || passes > objects/giveUp {
+			t.Fatalf("pass %d: %v", passes, err)
+		}
+	}
+	for _, step := range []struct {
+		key  string
+		want int
+	}{{"1", 2}, {"1", 0}, {"", 2*objects - 4}} {
+		if n, more, err := c.Drop(t.Context(), s.o.Rows, step.key); n != step.want || more || err != nil {
+			t.Errorf("drop %q: %d, %v, %v; want %d", step.key, n, more, err, step.want)
+		}
+	}
+	if _, err := c.pass(t.Context()); err != nil || len(s.Warnings()) > 0 {
+		t.Errorf("%v, %v", err, s.Warnings())
+	}
+}
+
+// TestBatches: a webhook gets several events in a request, those of one object in their order,
+// and an event that the webhook refuses keeps no other of its batch waiting.
+func TestBatches(t *testing.T) {
+	var mu sync.Mutex
+	heard, requests, largest := map[string]string{}, 0, 0
+	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var m events.Message
+		err := json.NewDecoder(r.Body).Decode(&m)
+		if err != nil || slices.ContainsFunc(m.Records, func(r events.Record) bool { return r.S3.Object.Key == "7" }) {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		requests, largest = requests+1, max(largest, len(m.Records))
+		for _, r := range m.Records {
+			heard[r.S3.Object.Key] += strings.TrimPrefix(r.Name, "ObjectCreated:")
+		}
+	}))
+	defer hook.Close()
+	all, err := target.Parse("orders=" + hook.URL + "#batch=10")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, c := behind(t, all[to])
+	defer s.Close()
+	if sent, err := c.pass(t.Context()); sent != 2*(objects-1) || err == nil || requests != 9+8 || largest != 10 {
+		t.Errorf("%d events in %d requests of up to %d, %v", sent, requests, largest, err)
+	}
+	for key, names := range heard {
+		if names != "PutCopy" {
+			t.Errorf("of %s the webhook heard %s", key, names)
+		}
+	}
+}
+
+// TestEventsOutliveTheirBucket: a new process finds the events of a bucket that is gone, sends
+// them under the bucket's last name, and leaves no row behind.
+func TestEventsOutliveTheirBucket(t *testing.T) {
+	p := &picky{taken: map[string][]string{}, refuse: func(string) bool { return false }}
+	before, c := behind(t, p)
+	c.note(t.Context())
+	o := before.o
+	o.View, o.Mine = func() *control.View { return new(control.View) }, func(context.Context, setting.Target) bool { return true }
+	var working sync.WaitGroup
+	New(o).resume(t.Context(), &working)
+	working.Wait()
+	if left, err := Noted(t.Context(), o.Rows); len(p.taken) != objects || len(p.taken["photos/7"]) != 2 || len(left) > 0 || err != nil {
+		t.Errorf("taken %v; left %v, %v", p.taken, left, err)
 	}
 }

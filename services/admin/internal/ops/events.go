@@ -10,9 +10,8 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
-	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/audit"
 )
 
 // Sends reports whether this process is to send events to a target: of those that know it,
@@ -76,57 +75,111 @@ func (o *Ops) reached(ctx context.Context, settings []setting.Change) error {
 	return nil
 }
 
-// EventRoute is what a target is to hear of in a bucket, and how far it is behind.
+// EventRoute is what a target is to hear of in a bucket or an audit log, and how far the target
+// is behind.
 type EventRoute struct {
-	Bucket object.BucketID
-	Target string
+	notify.Route
+	// Name is the last name of the bucket, or that of the log; empty if no event was sent yet.
+	Name string
 	// Known says that some admin process can send to the target.
 	Known bool
-	// Waiting are the events that the target has not taken, and Oldest when the first of them
-	// happened.
-	Waiting int64
-	Oldest  time.Time
-	// Problem is why it has not, in the words of the process that sends; empty if it does not say.
+	// Ended says that the bucket has no notification for the target any more, or is gone.
+	Ended bool
+	// Waiting are the events that the target has not taken. Oldest is when the first of them
+	// happened, and OldestKey to which object.
+	Waiting   int64
+	Oldest    time.Time
+	OldestKey string
+	// Problem is why the target has not, in the words of the process that sends; may be empty.
 	Problem string
 }
 
-// EventRoutes lists them all.
-func (o *Ops) EventRoutes(ctx context.Context) (all []EventRoute, err error) {
+// routes lists those of all notifications and audit logs, and those on which events were left.
+func (o *Ops) routes(ctx context.Context) ([]EventRoute, error) {
 	if err := o.needRows(); err != nil {
 		return nil, err
 	}
-	known := o.Targets(ctx)
+	noted, err := notify.Noted(ctx, o.rows)
+	if err != nil {
+		return nil, err
+	}
+	var all, others []EventRoute
 	for _, b := range o.View().Buckets() {
 		for _, t := range notify.Targets(b) {
-			r := EventRoute{Bucket: b.ID, Target: t.String(), Known: slices.Contains(known, t.String())}
-			q := events.Queue(o.rows, b.ID, t)
-			waiting, err := q.Waiting(ctx)
-			if err != nil {
-				return nil, err
-			}
-			if r.Waiting = waiting.Count; r.Waiting > 0 {
-				if r.Oldest, err = notify.Oldest(ctx, q); err != nil {
-					return nil, err
-				}
-			}
-			r.Problem = o.problem(b.ID, t)
-			all = append(all, r)
+			r := notify.Route{Bucket: b.ID, Target: t}
+			all = append(all, EventRoute{Route: r, Name: noted[r]})
+			delete(noted, r)
+		}
+	}
+	for r, name := range noted {
+		_, log := audit.LogAt(r.Bucket)
+		others = append(others, EventRoute{Route: r, Name: name, Ended: !log})
+	}
+	slices.SortFunc(others, func(a, b EventRoute) int { return strings.Compare(a.About(), b.About()) })
+	return append(all, others...), nil
+}
+
+// EventRoutes lists all routes, with the events that wait.
+func (o *Ops) EventRoutes(ctx context.Context) ([]EventRoute, error) {
+	all, err := o.routes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	known := o.Targets(ctx)
+	for i := range all {
+		r := &all[i]
+		r.Known, r.Problem = slices.Contains(known, r.Target.String()), o.problem(r.Route)
+		q := r.Queue(o.rows)
+		waiting, err := q.Waiting(ctx)
+		if r.Waiting = waiting.Count; err == nil && r.Waiting > 0 {
+			r.OldestKey, r.Oldest, err = notify.Oldest(ctx, q)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if _, log := audit.LogAt(r.Bucket); log {
+			r.OldestKey = ""
 		}
 	}
 	return all, nil
 }
 
-// problem is what a process says that sends to a target.
-func (o *Ops) problem(b object.BucketID, t setting.Target) string {
-	about := notify.About(t, b)
+// problem is what the process says that sends on a route.
+func (o *Ops) problem(r notify.Route) string {
 	for _, n := range o.fleet.Nodes() {
 		for _, w := range n.Warnings {
-			if why, ok := strings.CutPrefix(w, about); ok && n.Up {
-				return strings.TrimSpace(why)
+			if rest, ok := strings.CutPrefix(w, r.About()); ok && n.Up {
+				return strings.TrimSpace(rest)
 			}
 		}
 	}
 	return ""
+}
+
+// DropEvents throws away events of a bucket that wait for a target: those of one object, or with
+// an empty key all. The bucket is named as EventRoutes names it, or by its id. It returns how many
+// events went, and whether another call has to remove the rest. Errors: NotFound.
+func (o *Ops) DropEvents(ctx context.Context, target, bucket, key string) (dropped int, more bool, err error) {
+	all, err := o.routes(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	all = slices.DeleteFunc(all, func(r EventRoute) bool {
+		named := bucket == r.Name || bucket == r.Bucket.String() || bucket == r.Bucket.Long() || slices.Contains(o.View().GlobalAliases(r.Bucket), bucket)
+		return !named || target != r.Target.String() && target != r.Target.Name
+	})
+	if len(all) == 0 {
+		return 0, false, fault.New(fault.NotFound, "no events of %q go to %q: hangar events status lists buckets and targets", bucket, target)
+	}
+	if len(all) > 1 {
+		return 0, false, fault.New(fault.Invalid, "several routes fit: name the bucket by its id, and the target with its kind, such as %s", all[0].Target)
+	}
+	r := all[0]
+	dropped, more, err = r.Drop(ctx, o.rows, key)
+	if err == nil && !more && key == "" && !slices.Contains(o.Targets(ctx), r.Target.String()) {
+		err = r.Forget(ctx, o.rows) // no courier will
+	}
+	return dropped, more, err
 }
 
 // TestEvent sends a target a message that says it is a test.

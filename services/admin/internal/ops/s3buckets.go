@@ -106,6 +106,7 @@ var changing = map[string][2]string{
 	"acl":               {"s3:PutBucketAcl", "s3:PutBucketAcl"},
 	"cors":              {"s3:PutBucketCORS", "s3:PutBucketCORS"},
 	"lifecycle":         {"s3:PutLifecycleConfiguration", "s3:PutLifecycleConfiguration"},
+	"logging":           {"s3:PutBucketLogging", "s3:PutBucketLogging"},
 	"objectLock":        {"s3:PutBucketObjectLockConfiguration", "s3:PutBucketObjectLockConfiguration"},
 	"ownership":         {"s3:PutBucketOwnershipControls", "s3:PutBucketOwnershipControls"},
 	"policy":            {"s3:PutBucketPolicy", "s3:DeleteBucketPolicy"},

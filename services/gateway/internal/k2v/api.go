@@ -7,6 +7,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -21,6 +22,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
@@ -73,6 +75,7 @@ type call struct {
 	query   url.Values
 	headers sigv4.Headers
 	id      *sigv4.Identity
+	caller  *control.Key
 	at      *control.Bucket
 	memory  *items.Memory
 	facts   *webapi.Facts
@@ -142,7 +145,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if webapi.TellStale(resp, c.stale) {
 		resp.Set("Cache-Control", "no-store")
 	}
-	out := webapi.Outcome{Op: op, Status: resp.Status, In: c.received()}
+	out := webapi.Outcome{Op: op, Status: resp.Status, In: c.received(), About: a.about(c, err)}
 	resp.Done = func(sent int64, err error) {
 		c.memory.Release()
 		if err != nil {
@@ -152,6 +155,25 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 		a.account(c.root, r.ID, c.start, out)
 	}
 	return resp
+}
+
+// about describes a request for usage and logs. Its objects are partition keys.
+func (a *API) about(c *call, err error) webapi.About {
+	about := a.About(audit.ViaK2V, c.req)
+	about.Bucket, about.BucketName, about.Object.Key = c.at, c.bucket, c.key
+	about.Writes = c.route != nil && c.route.need == access.Write
+	if c.caller != nil {
+		about.Identity, about.Key = c.id, c.caller
+	}
+	if err != nil {
+		about.Error = describe(err).Name
+	}
+	for u := range c.used {
+		about.Batch = append(about.Batch, audit.Object{Key: u.partition})
+	}
+	slices.SortFunc(about.Batch, func(a, b audit.Object) int { return strings.Compare(a.Key, b.Key) })
+	about.Batch = slices.Compact(about.Batch)
+	return about
 }
 
 // received counts the bytes of the body so far.
@@ -230,7 +252,7 @@ func (a *API) admit(c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err = c.admission.Admit(c.ctx, a.Source(), a.Now, c.view, who); err != nil {
+	if c.caller, err = c.admission.Admit(c.ctx, a.Source(), a.Now, c.view, who); err != nil {
 		return err
 	}
 	c.facts = a.Facts(c.req, c.headers, c.id, who.KeyID)

@@ -3,7 +3,9 @@ package k2v
 import (
 	"context"
 	"net/http"
+	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -13,7 +15,10 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
@@ -91,7 +96,7 @@ func wait[T any](a *API, c *call, poll *items.Poll[T], seconds uint64, word func
 	}
 	c.facts.Keep()
 	c.root.Pause(attribute.String(attrRequestID, c.req.ID))
-	return &httpd.Response{Park: &waiting[T]{api: a, poll: poll, word: word, admission: c.admission, op: c.route.op, cors: c.cors(),
+	return &httpd.Response{Park: &waiting[T]{api: a, poller: pollerOf(a.about(c, nil)), poll: poll, word: word, admission: c.admission, op: c.route.op, cors: c.cors(),
 		in: c.received(), start: c.start, until: until, trace: trace.SpanContextFromContext(c.ctx)}}, nil
 }
 
@@ -102,11 +107,39 @@ type waiting[T any] struct {
 	poll         *items.Poll[T]
 	word         func(*httpd.Request, *T) *httpd.Response
 	admission    *access.Admission
+	poller       poller
 	op           string
 	cors         []httpd.Field
 	in           int64
 	start, until time.Time
 	trace        trace.SpanContext // of the request
+}
+
+// poller is the little that a poll keeps for usage and logs while it waits.
+type poller struct {
+	request, signer, bucketName, partition string
+	temporary                              bool
+	address                                netip.Addr
+	key                                    *control.Key
+	bucket                                 *control.Bucket
+}
+
+func pollerOf(a webapi.About) poller {
+	return poller{
+		request: a.From.ID, signer: strings.Clone(a.Identity.KeyID), bucketName: strings.Clone(a.BucketName), partition: a.Object.Key,
+		temporary: a.Identity.Token != "", address: a.Address, key: a.Key, bucket: a.Bucket,
+	}
+}
+
+func (p *poller) about() webapi.About {
+	a := webapi.About{
+		Via: audit.ViaK2V, From: &httpd.Request{ID: p.request}, Address: p.address, Identity: &sigv4.Identity{KeyID: p.signer}, Key: p.key,
+		Bucket: p.bucket, BucketName: p.bucketName, Object: audit.Object{Key: p.partition},
+	}
+	if p.temporary {
+		a.Identity.Token = "not kept"
+	}
+	return a
 }
 
 func (w *waiting[T]) Until() time.Time { return w.until }
@@ -126,7 +159,7 @@ func (w *waiting[T]) Resume(ctx context.Context, r *httpd.Request, over bool) *h
 		return nil
 	}
 	resp.Header = append(resp.Header, w.cors...)
-	out := webapi.Outcome{Op: w.op, Status: resp.Status, In: w.in}
+	out := webapi.Outcome{Op: w.op, Status: resp.Status, In: w.in, About: w.poller.about()}
 	resp.Done = func(sent int64, err error) {
 		memory.Release()
 		if out.Out = sent; err != nil {
@@ -159,6 +192,6 @@ func (w *waiting[T]) look(ctx context.Context, r *httpd.Request, over bool, m *i
 func (w *waiting[T]) End(gone bool) {
 	w.poll.Close()
 	if gone {
-		w.api.Observe(webapi.Outcome{Op: w.op, Status: statusGone, In: w.in, Took: w.api.Now().Sub(w.start)})
+		w.api.Observe(webapi.Outcome{Op: w.op, Status: statusGone, In: w.in, Took: w.api.Now().Sub(w.start), About: w.poller.about()})
 	}
 }

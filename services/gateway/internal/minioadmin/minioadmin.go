@@ -144,7 +144,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 			return nil, err
 		}
 	}
-	return a.pass(ctx, call, id.Secret)
+	return a.pass(a.OnBehalf(ctx, r, command, id), call, id.Secret)
 }
 
 // administrator finds out who signed a request, and lets in only who administrates: neither

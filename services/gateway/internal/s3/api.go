@@ -127,7 +127,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	a.share(x, resp)
 	status := resp.Status
 	resp.Done = func(sent int64, err error) {
-		out := webapi.Outcome{Op: op, Status: status, Out: sent, Took: a.Now().Sub(start), Request: r}
+		out := webapi.Outcome{Op: op, Status: status, Out: sent, Took: a.Now().Sub(start), Request: r, About: a.about(x, resp)}
 		if r.Body != nil {
 			out.In = r.Body.Count()
 		}
@@ -147,6 +147,9 @@ func (a *API) run(x *exchange) (*httpd.Response, error) {
 	}
 	if err := a.admit(x); err != nil {
 		return nil, err
+	}
+	if x.req.Method != http.MethodGet && x.req.Method != http.MethodHead && x.at.scope() == onBucket {
+		x.ctx = a.OnBehalf(x.ctx, x.req, x.route.op, x.caller.identity)
 	}
 	if x.route.need == access.Known {
 		return x.route.service(a, x.caller)
@@ -184,7 +187,9 @@ func (a *API) Expect(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if err == nil {
 		return nil
 	}
-	return a.answer(x, err)
+	resp := a.answer(x, err)
+	a.Observe(webapi.Outcome{Op: x.operation(), Status: resp.Status, Request: r, About: a.about(x, resp)})
+	return resp
 }
 
 // Fail implements httpd.Handler.
@@ -207,5 +212,6 @@ func (a *API) answer(x *exchange, err error) *httpd.Response {
 		x.call.lacksPart(e)
 	}
 	x.detail(e, err)
+	x.refusal = e.Name
 	return errorResponse(x.req, e)
 }

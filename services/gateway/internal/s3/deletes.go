@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"cmp"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -129,6 +130,7 @@ func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
 	x.root("DeleteResult")
 	for i, done := range a.deleteAll(c, entries, bypass) {
 		o := &entries[i]
+		c.batch.note(o.Key, cmp.Or(o.VersionID, done.VersionID), done.Err)
 		if done.Err != nil {
 			e := a.deletionFailed(c, done.Err)
 			x.open("Error")

@@ -24,6 +24,9 @@ type request struct {
 	headers sigv4.Headers
 	// view is the control state that the request is judged by.
 	view access.Directory
+	// For logs: the objects that the body names, and the code of the error that the client is told.
+	batch   batch
+	refusal string
 }
 
 // resolve finds the operation, and the bucket and object that the request names.

@@ -62,6 +62,9 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	}
 	hearFields(c, doc)
 	change, err := k.Read(doc)
+	if err == nil {
+		change, err = c.withLogWriter(change)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -171,6 +171,7 @@ func (u *unpacking) file(f *archive.File) error {
 
 // report passes on why an object was not stored, unless the others are to be all the same.
 func (u *unpacking) report(key string, err error) error {
+	u.batch.note(key, "", err)
 	if err == nil || !u.goOn {
 		return err
 	}

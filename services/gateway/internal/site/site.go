@@ -20,6 +20,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/audit"
 )
 
 // Objects reads what is in buckets that are sites.
@@ -77,9 +78,23 @@ func (s *Sites) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 			root.Broken(err)
 		}
 		root.End(attribute.String("aws.request_id", r.ID), resp.Status, 0, sent)
-		s.Observe(webapi.Outcome{Op: r.Method, Status: resp.Status, Out: sent, Took: s.Now().Sub(start)})
+		s.Observe(webapi.Outcome{Op: r.Method, Status: resp.Status, Out: sent, Took: s.Now().Sub(start), About: s.about(r, resp)})
 	}
 	return resp
+}
+
+// about describes a visit for usage and logs.
+func (s *Sites) about(r *httpd.Request, resp *httpd.Response) webapi.About {
+	about := s.About(audit.ViaWebsite, r)
+	about.BucketName, about.Answer, about.Length, about.Writes = s.bucketOf(r.Host), resp.Header, resp.Length, false
+	about.Bucket = s.View().Resolve(nil, about.BucketName)
+	about.Object.Key, _ = url.PathUnescape(strings.TrimPrefix(r.RawPath, "/")) // a malformed path names no object
+	for _, f := range resp.Header {
+		if f.Name == "x-amz-error-code" {
+			about.Error = f.Value
+		}
+	}
+	return about
 }
 
 func (s *Sites) serve(ctx context.Context, r *httpd.Request) *httpd.Response {

@@ -14,6 +14,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
+	"hangar.example/hangar.git/shared/rows/audit"
 )
 
 const (
@@ -101,23 +103,38 @@ var table = webapi.Table{
 }
 
 // Serve answers one request.
-func (s *Service) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
-	answer, err := s.serve(ctx, r)
+func (s *Service) Serve(ctx context.Context, r *httpd.Request) (resp *httpd.Response) {
+	start, out := s.Now(), webapi.Outcome{Op: "Unknown", About: s.About(audit.ViaSTS, r)}
+	defer func() {
+		if resp != nil { // else the request has panicked
+			out.Status, out.Took = resp.Status, s.Now().Sub(start)
+			s.Observe(out)
+		}
+	}()
+	answer, err := s.serve(ctx, r, &out)
 	if err != nil {
 		e := table.Describe(err)
 		if errors.Is(err, sigv4.ErrInvalidRequest) || errors.Is(err, sigv4.ErrInvalidArgument) {
 			e = &webapi.Error{Code: validation, Detail: err.Error()}
 		}
 		s.LogFailure(ctx, r, e, err)
+		out.About.Error = e.Name
 		return respond(r, e.Status, errorResponse{Namespace: namespace, Type: "Sender", Code: e.Name, Message: e.Text(), RequestID: r.ID})
 	}
 	return respond(r, http.StatusOK, answer)
 }
 
-func (s *Service) serve(ctx context.Context, r *httpd.Request) (any, error) {
+// actions are the operations that there are.
+var actions = []string{"AssumeRole", "AssumeRoleWithWebIdentity", "GetSessionToken", "GetCallerIdentity"}
+
+// serve answers a request, and notes in out who asked for what.
+func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outcome) (any, error) {
 	body, form, err := readForm(r)
 	if err != nil {
 		return nil, err
+	}
+	if i := slices.Index(actions, form.Get("Action")); i >= 0 {
+		out.Op, out.About.Writes = actions[i], actions[i] != "GetCallerIdentity"
 	}
 	if form.Get("Action") == "AssumeRoleWithWebIdentity" {
 		return s.assumeWithWebIdentity(ctx, r, form)
@@ -126,6 +143,7 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	out.About.Key, out.About.Identity = k, &sigv4.Identity{KeyID: k.ID}
 	switch action := form.Get("Action"); action {
 	case "AssumeRole":
 		return s.assumeRole(r, form, k, held)

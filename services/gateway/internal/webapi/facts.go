@@ -3,13 +3,13 @@ package webapi
 import (
 	"cmp"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/shared/runtime/config"
 )
 
 // Account stands for the one that everything belongs to, where AWS has its number.
@@ -34,13 +34,13 @@ type Facts struct {
 func (o *Options) Facts(r *httpd.Request, headers sigv4.Headers, identity *sigv4.Identity, keyID string) *Facts {
 	f := &Facts{now: o.Now(), source: r.Remote.Addr().Unmap(), secure: r.TLS || o.behindTLS(headers), tls: r.TLSVersion, keyID: keyID, headers: headers,
 		here: o.Region, region: identity.Region, presigned: identity.Presigned, signed: identity.Date}
-	if o.trusts(f.source) {
+	if config.Networks(o.TrustedProxies).Contains(f.source) {
 		proto, told := headers.Get("x-forwarded-proto")
 		f.secure = f.secure || strings.EqualFold(proto, "https")
 		if version := o.forwardedTLS(headers); version != "" || told > 0 {
 			f.tls = version // the proxy's own connection to here is not the client's
 		}
-		f.source = o.origin(f.source, headers)
+		f.source = o.client(r)
 	}
 	return f
 }
@@ -69,30 +69,6 @@ func (f *Facts) Secure() bool { return f.secure }
 func (o *Options) behindTLS(headers sigv4.Headers) bool {
 	proto, _ := headers.Get("x-forwarded-proto")
 	return o.BehindTLS && !strings.EqualFold(proto, "http")
-}
-
-func (o *Options) trusts(ip netip.Addr) bool {
-	return slices.ContainsFunc(o.TrustedProxies, func(p netip.Prefix) bool { return p.Contains(ip) })
-}
-
-// origin is the address that a request came from: the last that no trusted proxy has.
-func (o *Options) origin(from netip.Addr, headers sigv4.Headers) netip.Addr {
-	var way []string
-	for _, h := range headers {
-		if strings.EqualFold(h.Name, "X-Forwarded-For") {
-			way = append(way, strings.Split(h.Value, ",")...)
-		}
-	}
-	for _, hop := range slices.Backward(way) {
-		ip, err := netip.ParseAddr(strings.TrimSpace(hop))
-		if err != nil {
-			return netip.Addr{} // nobody knows
-		}
-		if from = ip.Unmap(); !o.trusts(from) {
-			return from
-		}
-	}
-	return from
 }
 
 // Source is where the request comes from.

@@ -24,7 +24,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-// Outcome is what one request came to, for metrics.
+// Outcome is what one request came to, for metrics, usage and logs.
 type Outcome struct {
 	Op     string
 	Status int
@@ -33,6 +33,7 @@ type Outcome struct {
 	Took    time.Duration
 	// Request is what was asked; nil where nobody may be told of it.
 	Request *httpd.Request
+	About   About
 }
 
 // Options is what every API is built of. View is needed.

@@ -230,6 +230,7 @@ var changing = []struct {
 	{regexp.MustCompile(`"fileSystem": "[^"]+"`), `"fileSystem": "DISK"`},
 	{regexp.MustCompile(`\b\d{8,}\b`), "NUMBER"},
 	{regexp.MustCompile(`(\S) {3,}`), "$1  "},
+	{regexp.MustCompile(`other +\d+ +0 +0`), "other  0  0  0"}, // rows of the audit log and of usage come in their own time
 	{regexp.MustCompile(` +\n`), "\n"},
 }
 

@@ -1,6 +1,8 @@
 package minio
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -8,40 +10,113 @@ import (
 	"strings"
 )
 
-// eventTargets is Hangar's variable for the programs that events go to.
-const eventTargets = "HANGAR_EVENT_TARGETS"
+// Hangar's variables for the programs that events and the audit log go to.
+const (
+	eventTargets  = "HANGAR_EVENT_TARGETS"
+	auditTargets  = "HANGAR_AUDIT_TARGETS"
+	auditRequests = "HANGAR_AUDIT_REQUESTS"
+)
 
-// eventTargets translates the targets of events that MinIO's variables name. These end with
-// the name of the target, which is _ if they do not.
+// targetKinds are MinIO's kinds of targets, by how their variables begin.
+var targetKinds = []struct {
+	prefix  string
+	address func(variables) (string, error)
+}{
+	{"MINIO_NOTIFY_WEBHOOK_", webhookTarget}, {"MINIO_NOTIFY_NATS_", natsTarget}, {"MINIO_NOTIFY_KAFKA_", kafkaTarget},
+	{"MINIO_NOTIFY_AMQP_", amqpTarget}, {"MINIO_NOTIFY_MQTT_", mqttTarget}, {"MINIO_NOTIFY_REDIS_", redisTarget},
+	{"MINIO_AUDIT_WEBHOOK_", auditWebhookTarget}, {"MINIO_AUDIT_KAFKA_", kafkaTarget},
+}
+
+// variables are those of one target: PREFIX, a word, and the suffix with the target's name.
+type variables struct {
+	r              *reader
+	prefix, suffix string
+}
+
+func (v variables) get(word string) string {
+	name := v.prefix + word + v.suffix
+	v.r.understood[name] = true
+	return v.r.vars[name]
+}
+
+func isOn(value string) bool {
+	return slices.Contains([]string{"on", "true", "1"}, strings.ToLower(value))
+}
+
+// need reports the first of some variables that is not set.
+func (v variables) need(words ...string) error {
+	for _, word := range words {
+		if v.get(word) == "" {
+			return fmt.Errorf("%s%s%s is not set", v.prefix, word, v.suffix)
+		}
+	}
+	return nil
+}
+
+// account is the user and the password in two variables; nil if both are empty.
+func (v variables) account(user, password string) *url.Userinfo {
+	if v.get(user)+v.get(password) == "" {
+		return nil
+	}
+	return url.UserPassword(v.get(user), v.get(password))
+}
+
+// onOff is the value of a switch as options have it.
+func (v variables) onOff(word string) string {
+	if isOn(v.get(word)) {
+		return "on"
+	}
+	return "off"
+}
+
+// tlsOptions are those for a client certificate in two variables, and for not verifying.
+func (v variables) tlsOptions(cert, key string) []string {
+	options := []string{"cert", v.get(cert), "key", v.get(key)}
+	if isOn(v.get("TLS_SKIP_VERIFY")) {
+		options = append(options, "verify", "off")
+	}
+	return options
+}
+
+// options writes pairs of a name and a value, but for those without a value.
+func options(pairs ...string) string {
+	var all []string
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[1] != "" {
+			all = append(all, pair[0]+"="+strings.ReplaceAll(url.QueryEscape(pair[1]), "+", "%20"))
+		}
+	}
+	return strings.Join(all, "&")
+}
+
+// written is an address as HANGAR_EVENT_TARGETS has it, where a semicolon would end the target.
+func written(u *url.URL) string { return strings.ReplaceAll(u.String(), ";", "%3B") }
+
+// eventTargets translates the targets of events and of the audit log that MinIO's variables
+// name. These end with the name of the target, which is _ if they do not.
 func (r *reader) eventTargets() error {
 	if r.given(eventTargets) {
 		return nil
 	}
-	var all []string
-	for _, kind := range []struct {
-		enable string
-		target func(get func(string) string) (string, error)
-	}{
-		{"MINIO_NOTIFY_WEBHOOK_ENABLE", webhookTarget},
-		{"MINIO_NOTIFY_NATS_ENABLE", natsTarget},
-	} {
+	var all, audit []string
+	for _, kind := range targetKinds {
 		for _, variable := range slices.Sorted(maps.Keys(r.vars)) {
-			suffix, ok := strings.CutPrefix(variable, kind.enable)
-			if !ok || suffix != "" && suffix[0] != '_' || !slices.Contains([]string{"on", "true", "1"}, strings.ToLower(r.vars[variable])) {
+			suffix, ok := strings.CutPrefix(variable, kind.prefix+"ENABLE")
+			if !ok || suffix != "" && suffix[0] != '_' || !isOn(r.vars[variable]) {
 				continue
 			}
-			r.understood[variable] = true
-			address, err := kind.target(func(what string) string {
-				name := strings.TrimSuffix(kind.enable, "ENABLE") + what + suffix
-				r.understood[name] = true
-				return r.vars[name]
-			})
+			v := variables{r, kind.prefix, suffix}
+			for _, word := range []string{"ENABLE", "QUEUE_DIR", "QUEUE_LIMIT", "QUEUE_SIZE", "COMMENT"} {
+				v.get(word) // the queue is the store itself
+			}
+			address, err := kind.address(v)
 			if err != nil {
 				return fmt.Errorf("%s: %w", variable, err)
 			}
-			name := strings.TrimPrefix(suffix, "_")
-			if name == "" {
-				name = "_"
+			name := cmp.Or(strings.TrimPrefix(suffix, "_"), "_")
+			if rest, ok := strings.CutPrefix(kind.prefix, "MINIO_AUDIT_"); ok {
+				name = "audit-" + strings.ToLower(strings.TrimSuffix(rest, "_")) + suffix
+				audit = append(audit, name)
 			}
 			all = append(all, name+"="+address)
 		}
@@ -49,37 +124,98 @@ func (r *reader) eventTargets() error {
 	if len(all) > 0 {
 		r.Environ = append(r.Environ, eventTargets+"="+strings.Join(all, "\n"))
 	}
+	for _, s := range [][2]string{{auditTargets, strings.Join(audit, ",")}, {auditRequests, "all"}} {
+		if len(audit) > 0 && !r.given(s[0]) {
+			r.Environ = append(r.Environ, s[0]+"="+s[1])
+		}
+	}
 	return nil
 }
 
-func webhookTarget(get func(string) string) (string, error) {
-	endpoint := get("ENDPOINT")
-	if endpoint == "" {
-		return "", fmt.Errorf("there is no MINIO_NOTIFY_WEBHOOK_ENDPOINT for it")
+func webhookTarget(v variables) (string, error) { return webhook(v) }
+
+func auditWebhookTarget(v variables) (string, error) { return webhook(v, "batch", v.get("BATCH_SIZE")) }
+
+func webhook(v variables, pairs ...string) (string, error) {
+	address := v.get("ENDPOINT")
+	if strings.HasPrefix(address, "https:") {
+		pairs = append(pairs, v.tlsOptions("CLIENT_CERT", "CLIENT_KEY")...)
 	}
-	// The queue is the store itself.
-	get("QUEUE_DIR")
-	get("QUEUE_LIMIT")
-	get("COMMENT")
-	return strings.TrimSpace(endpoint + " " + get("AUTH_TOKEN")), nil
+	if text := options(pairs...); text != "" {
+		address += "#" + text
+	}
+	return strings.TrimSpace(address + " " + v.get("AUTH_TOKEN")), v.need("ENDPOINT")
 }
 
-func natsTarget(get func(string) string) (string, error) {
-	u := url.URL{Scheme: "nats", Host: get("ADDRESS"), Path: "/" + get("SUBJECT")}
-	if u.Host == "" || u.Path == "/" {
-		return "", fmt.Errorf("it needs MINIO_NOTIFY_NATS_ADDRESS and MINIO_NOTIFY_NATS_SUBJECT")
+func natsTarget(v variables) (string, error) {
+	u := &url.URL{Scheme: "nats", Host: v.get("ADDRESS"), Path: "/" + v.get("SUBJECT"), User: v.account("USERNAME", "PASSWORD")}
+	var pairs []string
+	if isOn(v.get("JETSTREAM")) {
+		pairs = append(pairs, "jetstream", "on")
 	}
-	if get("TLS") == "on" {
-		u.Scheme = "tls"
+	if isOn(v.get("TLS")) {
+		u.Scheme, pairs = "tls", slices.Concat(pairs, []string{"ca", v.get("CERT_AUTHORITY")}, v.tlsOptions("CLIENT_CERT", "CLIENT_KEY"))
 	}
-	if user := get("USERNAME"); user != "" {
-		u.User = url.UserPassword(user, get("PASSWORD"))
+	u.RawQuery = options(pairs...)
+	return strings.TrimSpace(written(u) + " " + v.get("TOKEN")), v.need("ADDRESS", "SUBJECT")
+}
+
+func kafkaTarget(v variables) (string, error) {
+	brokers := strings.Split(strings.ReplaceAll(v.get("BROKERS"), " ", ""), ",")
+	u := &url.URL{Scheme: "kafka", Host: brokers[0], Path: "/" + v.get("TOPIC")}
+	var pairs []string
+	for _, b := range brokers[1:] {
+		pairs = append(pairs, "broker", b)
 	}
-	if get("JETSTREAM") == "on" {
-		u.RawQuery = "jetstream=on"
+	if isOn(v.get("SASL")) {
+		u.User = v.account("SASL_USERNAME", "SASL_PASSWORD")
+		pairs = append(pairs, "sasl", map[string]string{"sha256": "scram-sha-256", "sha512": "scram-sha-512"}[v.get("SASL_MECHANISM")])
 	}
-	get("QUEUE_DIR")
-	get("QUEUE_LIMIT")
-	get("COMMENT")
-	return strings.TrimSpace(u.String() + " " + get("TOKEN")), nil
+	if isOn(v.get("TLS")) {
+		u.Scheme, pairs = "kafkas", append(pairs, v.tlsOptions("CLIENT_TLS_CERT", "CLIENT_TLS_KEY")...)
+	}
+	v.get("VERSION") // the broker is asked
+	u.RawQuery = options(pairs...)
+	return written(u), v.need("BROKERS", "TOPIC")
+}
+
+func amqpTarget(v variables) (string, error) {
+	u, err := url.Parse(v.get("URL"))
+	if err != nil || u.Scheme != "amqp" && u.Scheme != "amqps" {
+		return "", errors.New("the variable for its URL has to begin with amqp:// or amqps://")
+	}
+	// Messages are always persistent, and always confirmed.
+	v.get("DELIVERY_MODE")
+	v.get("PUBLISHING_CONFIRMS")
+	u.RawQuery = options("exchange", v.get("EXCHANGE"), "routing_key", v.get("ROUTING_KEY"), "mandatory", v.onOff("MANDATORY"),
+		"declare", v.get("EXCHANGE_TYPE"), "durable", v.onOff("DURABLE"), "auto_delete", v.onOff("AUTO_DELETED"), "internal", v.onOff("INTERNAL"))
+	return written(u), nil
+}
+
+func mqttTarget(v variables) (string, error) {
+	broker, err := url.Parse(v.get("BROKER"))
+	if err != nil {
+		broker = &url.URL{}
+	}
+	u := &url.URL{Host: broker.Host, Path: "/" + v.get("TOPIC"), User: v.account("USERNAME", "PASSWORD")}
+	switch broker.Scheme {
+	case "tcp", "mqtt":
+		u.Scheme = "mqtt"
+	case "ssl", "tls", "tcps", "mqtts":
+		u.Scheme = "mqtts"
+	default:
+		return "", errors.New("the variable for its broker has to begin with tcp:// or tls://: Hangar does not speak MQTT over WebSockets")
+	}
+	if v.get("QOS") == "2" { // 0 becomes 1, because the broker has to acknowledge
+		u.RawQuery = "qos=2"
+	}
+	return written(u), v.need("TOPIC")
+}
+
+func redisTarget(v variables) (string, error) {
+	u := &url.URL{
+		Scheme: "redis", Host: v.get("ADDRESS"), Path: "/" + v.get("KEY"), User: v.account("USER", "PASSWORD"),
+		RawQuery: options("format", cmp.Or(strings.ToLower(v.get("FORMAT")), "namespace")),
+	}
+	return written(u), v.need("ADDRESS", "KEY")
 }

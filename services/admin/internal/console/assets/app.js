@@ -4,6 +4,7 @@ import { icon } from './chart.js';
 
 const pages = [
   ['overview', 'Overview', 'GetClusterHealth'], ['buckets', 'Buckets', 'ListBuckets'], ['keys', 'Keys', 'ListKeys'], ['layout', 'Layout', 'GetClusterLayout'],
+  ['usage', 'Usage', 'GetUsage'], ['events', 'Events', 'ListEventRoutes'], ['audit', 'Audit log', 'ListAuditEntries'],
   ['work', 'Background work', 'ListWorkers'], ['tokens', 'Admin tokens', 'ListAdminTokens'], ['plan', 'Planner', 'PlanCluster'],
 ];
 

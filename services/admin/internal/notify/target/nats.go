@@ -1,9 +1,12 @@
-package notify
+package target
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,8 +17,6 @@ import (
 )
 
 const (
-	// connectTimeout bounds a connection to a NATS server.
-	connectTimeout = sendTimeout / 3
 	// askTimeout is how long a server may take to say which streams there are.
 	askTimeout = 2 * time.Second
 	// streamsHold is how long its answer is gone by, and refusalHolds a refusal.
@@ -27,6 +28,8 @@ type bus struct {
 	server, subject, token string
 	// stored says that a stream has to take each message.
 	stored bool
+	// tls is nil unless the address asks for encryption.
+	tls *tls.Config
 
 	mu   sync.Mutex
 	conn *nats.Conn // guarded by mu; nil until the first message
@@ -34,6 +37,16 @@ type bus struct {
 	// known until ask. Guarded by mu.
 	acked bool
 	ask   time.Time
+}
+
+func newNATS(a *address) (Target, error) {
+	subject := strings.Trim(a.Path, "/")
+	if subject == "" || strings.ContainsAny(subject, " \t*>") {
+		return nil, errors.New("the address ends with a subject, such as nats://example.org:4222/events")
+	}
+	stored := !slices.Contains([]string{"", "off", "false", "0"}, a.text("jetstream"))
+	server := url.URL{Scheme: a.Scheme, User: a.User, Host: a.Host}
+	return &bus{server: server.String(), subject: subject, token: a.secret, stored: stored, tls: a.tls}, nil
 }
 
 // connect returns a connection, and whether a stream is to acknowledge messages.
@@ -50,6 +63,9 @@ func (b *bus) connect(ctx context.Context) (*nats.Conn, bool, error) {
 		}
 		if b.token != "" {
 			options = append(options, nats.Token(b.token))
+		}
+		if b.tls != nil {
+			options = append(options, nats.Secure(b.tls))
 		}
 		conn, err := nats.Connect(b.server, options...)
 		if err != nil {
@@ -87,7 +103,7 @@ func (b *bus) askForStreams(ctx context.Context) {
 }
 
 // Send implements Target.
-func (b *bus) Send(ctx context.Context, message []byte) error {
+func (b *bus) Send(ctx context.Context, m Message) error {
 	conn, acked, err := b.connect(ctx)
 	if err != nil {
 		return err
@@ -95,8 +111,8 @@ func (b *bus) Send(ctx context.Context, message []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	if acked {
-		err = b.store(ctx, conn, message)
-	} else if err = conn.Publish(b.subject, message); err == nil {
+		err = b.store(ctx, conn, m.Body)
+	} else if err = conn.Publish(b.subject, m.Body); err == nil {
 		err = conn.FlushWithContext(ctx)
 	}
 	// The server tells of what it does not permit before it answers the flush, and of nothing

@@ -1,4 +1,4 @@
-package notify
+package target
 
 import (
 	"log/slog"
@@ -8,7 +8,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/freeport"
 )
@@ -22,18 +21,6 @@ func serve(t *testing.T, o natsd.Options) *natsd.Server {
 	}
 	t.Cleanup(s.Shutdown)
 	return s
-}
-
-// busAt is the target that an operator sets up with an address.
-func busAt(t *testing.T, address string) Target {
-	t.Helper()
-	all, err := ParseTargets("bus=" + address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := all[setting.Target{Kind: setting.NATSTarget, Name: "bus"}]
-	t.Cleanup(b.Close)
-	return b
 }
 
 // TestWhoMaySendToNATS: users, passwords and tokens let a target in, and who may not publish
@@ -58,7 +45,7 @@ func TestWhoMaySendToNATS(t *testing.T) {
 	} {
 		t.Run(address, func(t *testing.T) {
 			t.Parallel()
-			if err := busAt(t, address).Send(t.Context(), []byte("{}")); (err == nil) != good || err != nil && strings.Contains(err.Error(), "s3cr3t") {
+			if err := at(t, address).Send(t.Context(), Message{Body: []byte("{}")}); (err == nil) != good || err != nil && strings.Contains(err.Error(), "s3cr3t") {
 				t.Error(err)
 			}
 		})
@@ -71,15 +58,15 @@ func TestNATSComesBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, dir := busAt(t, "nats://"+address+"/photos"), t.TempDir()
+	b, dir := at(t, "nats://"+address+"/photos"), t.TempDir()
 	for range 2 {
-		if err := b.Send(t.Context(), []byte("lost")); err == nil {
+		if err := b.Send(t.Context(), Message{Body: []byte("lost")}); err == nil {
 			t.Error("a server that is away has taken a message")
 		}
 		s := serve(t, natsd.Options{Dir: dir, Listen: address})
 		heard := subscribe(t, s, "photos")
 		for _, message := range []string{"one", "two"} {
-			if err := b.Send(t.Context(), []byte(message)); err != nil {
+			if err := b.Send(t.Context(), Message{Body: []byte(message)}); err != nil {
 				t.Fatal(err)
 			}
 			if m, err := heard.NextMsgWithContext(t.Context()); err != nil || string(m.Data) != message {
@@ -107,18 +94,18 @@ func TestStreamsAcknowledge(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := busAt(t, s.ClientURL()+"/photos.changed")
-		if err := b.Send(t.Context(), []byte("{}")); err != nil {
+		b := at(t, s.ClientURL()+"/photos.changed")
+		if err := b.Send(t.Context(), Message{Body: []byte("{}")}); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Send(t.Context(), []byte("{}")); (err == nil) != silent {
+		if err := b.Send(t.Context(), Message{Body: []byte("{}")}); (err == nil) != silent {
 			t.Errorf("a full stream, silent %v: %v", silent, err)
 		}
 		if err := js.DeleteStream(t.Context(), c.Name); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 { // the first may find that the stream is gone
-			err = b.Send(t.Context(), []byte("{}"))
+			err = b.Send(t.Context(), Message{Body: []byte("{}")})
 		}
 		if err != nil {
 			t.Errorf("without the stream: %v", err)

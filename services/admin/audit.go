@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"hangar.example/hangar.git/services/admin/internal/auditor"
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/runtime/config"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+)
+
+// Audit is what an operator may set about the audit log.
+type Audit struct {
+	Targets     []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
+	Days        uint16          `env:"HANGAR_AUDIT_DAYS" envDefault:"400" desc:"Days for which the audit log keeps changes to the cluster; 0: as long as there is room"`
+	RequestDays uint16          `env:"HANGAR_AUDIT_REQUEST_DAYS" envDefault:"30" desc:"Days for which the audit log keeps requests of clients; 0: as long as there is room"`
+	Bytes       config.Bytes    `env:"HANGAR_AUDIT_BYTES" envDefault:"1073741824" desc:"Size that the log of changes and the log of requests may each have in one copy of the metadata, in bytes or as 1GiB; 1MiB at least. The oldest entries go first"`
+	Proxies     config.Networks `env:"HANGAR_ADMIN_TRUSTED_PROXIES" desc:"Addresses and ranges of the proxies in front of the Admin API, comma separated. The audit log then names the client that a proxy names (X-Forwarded-For)"`
+}
+
+// leastAuditBytes is the smallest bound of an audit log.
+const leastAuditBytes = 1 << 20
+
+// targets makes the targets of events, and picks those that take the audit log.
+func (c *Config) targets() (all map[setting.Target]target.Target, audited []setting.Target, err error) {
+	if all, err = target.Parse(c.EventTargets); err != nil {
+		return nil, nil, fmt.Errorf("HANGAR_EVENT_TARGETS: %w", err)
+	}
+	for i, name := range c.Audit.Targets {
+		for t, to := range all {
+			if t.Name == name && !target.TakesAudit(to) {
+				return nil, nil, errors.New("HANGAR_AUDIT_TARGETS: Redis takes the audit log in the formats list and stream only")
+			} else if t.Name == name {
+				audited = append(audited, t)
+			}
+		}
+		if len(audited) != i+1 {
+			return nil, nil, fmt.Errorf("HANGAR_AUDIT_TARGETS: %q has to be the name of exactly one target in HANGAR_EVENT_TARGETS", name)
+		}
+	}
+	return all, audited, nil
+}
+
+// newAuditor makes what records changes; nil without a metadata service.
+func (s *Service) newAuditor() *auditor.Auditor {
+	if s.deps.Rows == nil {
+		return nil
+	}
+	o := auditor.Options{
+		Rows: s.deps.Rows, View: s.deps.Mirror.View, Dir: s.deps.Dir, Targets: s.cfg.Audit.Targets, Stored: s.SendEvents, Now: s.deps.Now, Log: s.deps.Log,
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	a := auditor.New(o)
+	if s.deps.Warn != nil {
+		s.deps.Warn("audit", a.Warnings)
+	}
+	s.deps.Registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "hangar_audit_changes_lost_total", Help: "Changes that are missing from the audit log, because too many entries waited to be stored.",
+	}, func() float64 { return float64(a.Lost()) }))
+	return a
+}
+
+// keepLogs has audit entries stored that had to wait, and old entries and usage removed.
+func (s *Service) keepLogs(g *lifecycle.Group) {
+	if s.auditor == nil {
+		return
+	}
+	c := s.cfg.Audit
+	k := &auditor.Keeper{
+		Auditor: s.auditor, Days: map[audit.Log]int{audit.Changes: int(c.Days), audit.Requests: int(c.RequestDays)}, Bytes: max(int64(c.Bytes), leastAuditBytes),
+		Window: s.cfg.Window, Stored: s.ops.Stored, Requests: func() (sum int64) {
+			for _, n := range s.ops.Nodes() {
+				if n.Traffic != nil {
+					sum += n.Traffic.Requests
+				}
+			}
+			return sum
+		},
+	}
+	g.Go("audit log", s.auditor.Run)
+	g.Go("old audit entries and usage", k.Run)
+}

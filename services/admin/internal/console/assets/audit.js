@@ -1,0 +1,47 @@
+// Who did what: the changes to the cluster, and requests where gateways record them.
+import { el, fill, get, table, dialog, attempt } from './lib.js';
+
+const hour = 36e5;
+const spans = [['Last hour', hour], ['Last 24 hours', 24 * hour], ['Last 7 days', 7 * 24 * hour], ['Last 30 days', 30 * 24 * hour], ['Last 365 days', 365 * 24 * hour]];
+const enough = 500; // entries, and pages, until somebody asks for more
+const pagesAtOnce = 20;
+
+export default async function audit(place) {
+  const list = el('div', { class: 'card' });
+  const log = el('select', {}, el('option', { value: 'changes' }, 'Changes to the cluster'), el('option', { value: 'requests' }, 'Requests of clients'));
+  const span = el('select', {}, spans.map(([title, length], i) => el('option', { value: length, selected: i === 2 }, title)));
+  const [who, bucket, operation] = [0, 1, 2].map(() => el('input', { spellcheck: 'false', autocapitalize: 'off' }));
+  let turn = 0;
+  const draw = async (query, after) => {
+    const mine = ++turn;
+    let entries = [];
+    let next = after;
+    for (let pages = 0; pages === 0 || next && entries.length < enough && pages < pagesAtOnce; pages++) {
+      const page = await get('ListAuditEntries', { ...query, after: next });
+      [entries, next] = [entries.concat(page.entries), page.next];
+    }
+    if (mine !== turn) return;
+    fill(list, next && el('p', {}, 'Newer entries follow these. ', el('button', { onclick: () => attempt(() => draw(query, next)) }, 'Show newer')),
+      table([['Time'], ['Who', 'name'], ['Operation'], ['About', 'name'], ['']], entries.reverse().map(row),
+        query.log === 'requests' ? 'No entries. Gateways record requests only with HANGAR_AUDIT_REQUESTS.' : 'No entries.'));
+  };
+  const search = () => draw({ log: log.value, since: new Date(Date.now() - span.value).toISOString(), who: who.value.trim(), bucket: bucket.value.trim(), operation: operation.value.trim() }, '');
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Audit log')),
+    el('form', { class: 'card row', onsubmit: (e) => { e.preventDefault(); attempt(search); } },
+      [['Log', log], ['Time', span], ['Key, token or address', who], ['Bucket', bucket], ['Operation', operation]].map(([title, field]) => el('label', {}, title, field)), el('button', { class: 'first' }, 'Search')), list);
+  await search();
+}
+
+function row(e) {
+  const objects = e.objects || [];
+  const about = e.lost ? `${e.lost} entries could not be kept`
+    : e.bucket ? e.bucket + (objects.length === 1 ? '/' + objects[0].key : objects.length ? `, ${objects.length} objects` : '') : [...new Set((e.changes || []).map((c) => c.record))].join(', ');
+  return [new Date(e.time).toLocaleString(), [e.name || e.key || e.token || 'anonymous', e.address && el('span', { class: 'dim' }, ' ' + e.address)],
+    [e.operation, e.error && [' ', el('span', { class: 'tag bad' }, e.error)]], about, el('button', { class: 'plain', 'aria-label': 'Details of ' + e.operation, onclick: () => details(e) }, 'Details')];
+}
+
+const value = (v) => v === undefined ? 'none' : JSON.stringify(v);
+
+const details = ({ changes, ...rest }) => dialog(rest.operation, (close) => [
+  changes && table([['Setting', 'name'], ['Before', 'name'], ['After', 'name']], changes.map((c) => [c.record + ' ' + c.field, value(c.before), value(c.after)])),
+  el('pre', { tabindex: 0 }, JSON.stringify(rest, null, 2)), el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Close'))], true);

@@ -1,0 +1,38 @@
+// How much each bucket and key was used, and when.
+import { el, fill, get, bytes, count, table, attempt } from './lib.js';
+import { bar } from './chart.js';
+
+const hour = 36e5;
+const spans = [['Last 24 hours', 24 * hour, 'hour'], ['Last 7 days', 7 * 24 * hour, 'day'], ['Last 30 days', 30 * 24 * hour, 'day'], ['Last 365 days', 365 * 24 * hour, 'day']];
+const most = 100; // rows of buckets and of keys
+
+export default async function usage(place) {
+  const report = el('div', {});
+  const span = el('select', { onchange: () => attempt(draw) }, spans.map(([title], i) => el('option', { value: i, selected: i === 2 }, title)));
+  let only = {}; // a bucket or a key, as GetUsage takes it
+  let onlyName = '';
+  let turn = 0;
+  const narrow = (filter, name) => { only = filter; onlyName = name; attempt(draw); };
+  const choice = (name, filter) => Object.values(filter)[0] ? el('button', { class: 'plain', onclick: () => narrow(filter, name) }, name) : name;
+  const draw = async () => {
+    const [, length, step] = spans[span.value];
+    const mine = ++turn;
+    const [buckets, keys, times] = await Promise.all(['bucket', 'key', step].map((by) => get('GetUsage', { by, since: new Date(Date.now() - length).toISOString(), ...only })));
+    if (mine !== turn) return;
+    fill(report, onlyName && el('p', {}, 'Only ', el('b', {}, onlyName), ' ', el('button', { class: 'plain', onclick: () => narrow({}, '') }, 'Show all')),
+      section('By bucket', 'Bucket', buckets.rows.slice(0, most), (r) => choice(r.bucket || r.bucketId?.slice(0, 16) || 'no bucket', { bucket: r.bucketId })),
+      section('By key', 'Key', keys.rows.slice(0, most), (r) => choice(r.keyName || r.accessKeyId || 'anonymous', { key: r.accessKeyId })),
+      section('By ' + step, step === 'day' ? 'Day (UTC)' : 'Hour (UTC)', times.rows.reverse(), (r) => r.start.slice(0, step === 'day' ? 10 : 16).replace('T', ' ')));
+  };
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Usage'), el('label', { class: 'end' }, el('span', { class: 'hide' }, 'Time'), span)),
+    el('p', { class: 'dim' }, 'Writes show within a minute, a few reads later. hangar usage has all rows.'), report);
+  await draw();
+}
+
+function section(title, head, rows, name) {
+  const top = Math.max(1, ...rows.map((r) => r.requests));
+  const stores = rows.some((r) => r.storedBytes !== undefined);
+  return el('section', { class: 'card' }, el('h2', {}, title),
+    table([[head, 'name'], ['Requests', 'number'], ['Share', 'optional'], ['Failed', 'number optional'], ['In', 'number'], ['Out', 'number'], ...(stores ? [['Stored', 'number']] : [])],
+      rows.map((r) => [name(r), count(r.requests), bar('', r.requests / top), count(r.failed), bytes(r.bytesIn), bytes(r.bytesOut), ...(stores ? [bytes(r.storedBytes)] : [])]), 'No usage in this time.'));
+}

@@ -1,0 +1,196 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gofiber/fiber/v2"
+
+	"hangar.example/hangar.git/services/admin/internal/auditor"
+	"hangar.example/hangar.git/services/admin/internal/openapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/rows/usage"
+)
+
+// auditOperations are those that say who did what, and how much.
+func auditOperations() []operation {
+	since := openapi.Parameter{Name: "since", Summary: "A time in the format of RFC 3339."}
+	until := openapi.Parameter{Name: "until", Summary: "A time in the format of RFC 3339; now if it is absent."}
+	bucket := openapi.Parameter{Name: "bucket", Summary: "Only this bucket: a global name or an id."}
+	return []operation{
+		read("ListAuditEntries", tagCluster, "A page of the audit log, oldest first. An extension.", listAuditEntries,
+			openapi.Parameter{Name: "log", Summary: "changes (to the cluster, the default) or requests (of clients)."}, since, until, bucket,
+			openapi.Parameter{Name: "who", Summary: "Only this access key or admin token (id or name), or this address."},
+			openapi.Parameter{Name: "operation", Summary: "Only operations whose names begin like this."}, ofPrefix,
+			openapi.Parameter{Name: "failed", Type: "boolean", Summary: "Only requests that failed; true only."}, afterKey),
+		read("GetUsage", tagCluster, "Requests, traffic and stored bytes by access key, bucket and time; of the last 30 days unless since says otherwise. An extension.", getUsage,
+			openapi.Parameter{Name: "by", Summary: "What to tell apart, with commas between: key, bucket, and hour or day. Without it there is one row."},
+			since, until, bucket, openapi.Parameter{Name: "key", Summary: "Only this access key: an id or a name."}),
+	}
+}
+
+// span reads the parameters since and until; zero for one that is absent.
+func span(c call) (since, until time.Time, err error) {
+	for name, t := range map[string]*time.Time{"since": &since, "until": &until} {
+		if text := c.Query(name); text != "" {
+			if *t, err = time.Parse(time.RFC3339, text); err != nil {
+				return since, until, invalid("the parameter " + name + " is a time such as 2027-01-31T12:00:00Z")
+			}
+		}
+	}
+	return since, until, nil
+}
+
+func listAuditEntries(c call) (out adminv2.AuditEntries, err error) {
+	log, ok := map[string]audit.Log{"": audit.Changes, "changes": audit.Changes, "requests": audit.Requests}[c.Query("log")]
+	if !ok {
+		return out, invalid("the parameter log is changes or requests")
+	}
+	f := audit.Filter{Who: c.Query("who"), Bucket: c.Query("bucket"), Prefix: c.Query("prefix"), Operation: c.Query("operation"), Failed: c.Query("failed") == "true"}
+	if f.Since, f.Until, err = span(c); err != nil {
+		return out, err
+	}
+	entries, next, err := c.s.ops.AuditEntries(c.ctx, log, f, c.Query("after"))
+	return adminv2.AuditEntries{Entries: append([]audit.Entry{}, entries...), Next: next}, err
+}
+
+// usageQuery reads the parameters of GetUsage.
+func usageQuery(c call) (q usage.Query, err error) {
+	by, now := strings.FieldsFunc(c.Query("by"), func(r rune) bool { return r == ',' }), c.s.ops.Now()
+	hourly, daily := slices.Contains(by, string(usage.Hour)), slices.Contains(by, string(usage.Day))
+	if hourly && daily || slices.ContainsFunc(by, func(s string) bool { return !slices.Contains([]string{"key", "bucket", "hour", "day"}, s) }) {
+		return q, invalid("usage is told apart by key, bucket, and hour or day")
+	}
+	q = usage.Query{Step: usage.Day, Key: c.Query("key"), ByKey: slices.Contains(by, "key"), ByBucket: slices.Contains(by, "bucket"), ByTime: hourly || daily}
+	if q.From, q.Until, err = span(c); err != nil {
+		return q, err
+	}
+	if q.Until.IsZero() || q.Until.After(now) {
+		q.Until = now
+	}
+	if q.From.IsZero() {
+		q.From = q.Until.AddDate(0, 0, -30)
+	}
+	if hourly || !daily && now.Sub(q.From) < usage.Hour.Kept() {
+		q.Step = usage.Hour
+	}
+	if kept := now.Add(-q.Step.Kept()); q.From.Before(kept) {
+		q.From = kept
+	}
+	if !q.From.Before(q.Until) {
+		return q, invalid("no usage is kept of that time: hours are kept for 8 days, and days for 400")
+	}
+	return q, nil
+}
+
+func getUsage(c call) (out adminv2.Usage, err error) {
+	q, err := usageQuery(c)
+	if err != nil {
+		return out, err
+	}
+	rows, err := c.s.ops.UsageReport(c.ctx, q, c.Query("bucket"))
+	v, step := c.s.ops.View(), q.Step.Length()
+	out = adminv2.Usage{From: q.From.Truncate(step).UTC(), Until: q.Until.Add(step - 1).Truncate(step).UTC(), Rows: []adminv2.UsageRow{}}
+	for _, r := range rows {
+		row := adminv2.UsageRow{Start: r.Start, KeyID: r.Key, Requests: r.Requests, Writes: r.Writes, Failed: r.Failed, BytesIn: r.BytesIn, BytesOut: r.BytesOut}
+		if k := v.Key(r.Key); k != nil {
+			row.KeyName = k.Name
+		}
+		if r.Bucket != (object.BucketID{}) {
+			row.BucketID, row.Bucket = adminv2.Bucket(r.Bucket), cmp.Or(cmp.Or(v.GlobalAliases(r.Bucket)...), r.Name)
+		}
+		if q.Stores() {
+			row.StoredBytes, row.Objects = &r.StoredBytes, &r.Objects
+		}
+		out.Rows = append(out.Rows, row)
+	}
+	return out, err
+}
+
+// unaudited matches the operations that take a body and change nothing, and those by which a
+// restore stores blocks, of which the entries of ImportRows tell.
+var unaudited = regexp.MustCompile(`^(Get|List|Plan|Preview|Connect|ExportRow|ImportBlock$|ReferenceBlocks$)`)
+
+// beginEntry begins the audit entry of a request that may change something or is shown a secret.
+// The Request is nil for any other.
+func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, token *control.Token) (context.Context, *auditor.Request) {
+	reveals := o.Name == secretScope && c.Query(withSecret.Name) == "true"
+	if o.Open || !reveals && (o.Method == http.MethodGet || unaudited.MatchString(o.Name)) {
+		return ctx, nil
+	}
+	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: o.Name, Actor: audit.Actor{Name: "HANGAR_ADMIN_TOKEN", Agent: c.Get(fiber.HeaderUserAgent)}}
+	if bearer(c) == "" {
+		e.Via = audit.ViaConsole
+	}
+	if token != nil {
+		e.Token, e.Name = token.ID, token.Name
+	}
+	var forwardedFor []string
+	for _, value := range c.Request().Header.PeekAll(fiber.HeaderXForwardedFor) {
+		forwardedFor = append(forwardedFor, string(value))
+	}
+	peer, _ := netip.AddrFromSlice(c.Context().RemoteIP())
+	if address := s.proxies.Client(peer, forwardedFor); address.IsValid() {
+		e.Address = address.String()
+	}
+	ctx, r := s.auditor.Begin(ctx, e)
+	r.Input(parametersOf(c, o.Parameters))
+	return ctx, r
+}
+
+func parametersOf(c *fiber.Ctx, all []openapi.Parameter) map[string]any {
+	given := map[string]any{}
+	for _, p := range all {
+		if value := c.Query(p.Name); p.Type == "boolean" && value != "" {
+			given[p.Name] = value == "true"
+		} else if value != "" {
+			given[p.Name] = value
+		}
+	}
+	return given
+}
+
+// plainBodies are the operations whose bodies audit entries show, because they hold no secret. What
+// any other operation does to the control state shows in the entry's changes.
+var plainBodies = []string{
+	"AbortClusterLayoutChange", "AddBucketAlias", "AllowBucketKey", "ApplyClusterLayout", "CleanupIncompleteUploads", "ClusterLayoutSkipDeadNodes",
+	"CreateAdminToken", "CreateBucket", "CreateKey", "DenyBucketKey", "DropEvents", "LaunchRepairOperation", "PurgeBlocks", "RemoveBucketAlias",
+	"RemoveMachine", "RestoreObjects", "RetryBlockResync", "SendTestEvent", "SetWorkerVariable", "SetZoneLimit", "UpdateAdminToken", "UpdateBucket",
+	"UpdateClusterLayout", "UpdateKey",
+}
+
+// noteBody adds the body of a request to its audit entry. The body is the decoded one, so a secret
+// under a misspelled name is not in it.
+func (c call) noteBody(name string, params []openapi.Parameter, in any) {
+	if c.entry != nil && slices.Contains(plainBodies, name) {
+		given := parametersOf(c.Ctx, params)
+		given["body"] = in
+		c.entry.Input(given)
+		var about struct{ BucketID string }
+		if text, err := json.Marshal(in); err == nil && json.Unmarshal(text, &about) == nil {
+			if id, err := object.ParseBucketID(about.BucketID); err == nil {
+				c.entry.About(id)
+			}
+		}
+	}
+}
+
+// endEntry stores the audit entry of a request that has come to err.
+func endEntry(ctx context.Context, r *auditor.Request, err error) {
+	if err == nil {
+		r.End(ctx, http.StatusOK, "")
+		return
+	}
+	e := classify(err)
+	r.End(ctx, e.status, e.code)
+}

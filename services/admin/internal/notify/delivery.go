@@ -1,0 +1,162 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/outbox"
+)
+
+const (
+	// atOnce is how many messages of one route are on their way. Those about one object go one
+	// after the other.
+	atOnce = target.AtOnce
+	// giveUp is after how many failures a target that takes nothing is left alone for a while.
+	giveUp = 3
+)
+
+// delivery is one attempt to send some of the entries that wait on a route.
+type delivery struct {
+	*courier
+	to target.Target
+
+	mu sync.Mutex
+	// Guarded by mu: the entries that the target took, how many events or audit entries these
+	// are, how many messages the target did not take, and why not the last one.
+	done           []outbox.Entry
+	sent, failures int
+	failed         error
+	// untried is the key at which the delivery gave up; empty if every object had its turn.
+	untried string
+}
+
+// deliver sends entries, those of one object in their order. It gives up soon if the target
+// takes none.
+func (c *courier) deliver(ctx context.Context, all []outbox.Entry) *delivery {
+	d := &delivery{courier: c, to: c.s.o.Targets[c.Target]}
+	batch := target.Batch(d.to)
+	if _, ok := audit.LogAt(c.Bucket); ok {
+		batch = 1 // a page is a batch already
+	}
+	var sending sync.WaitGroup
+	room := make(chan struct{}, atOnce)
+	for len(all) > 0 && ctx.Err() == nil {
+		if room <- struct{}{}; d.hopeless() {
+			d.giveUpAt(all[0].Key)
+			break
+		}
+		var lane []outbox.Entry
+		lane, all = cut(all, batch)
+		sending.Go(func() {
+			defer func() { <-room }()
+			d.drive(ctx, lane, batch)
+		})
+	}
+	sending.Wait()
+	c.s.count(c.Target, func(n *Count) { n.Sent, n.Failed = n.Sent+int64(d.sent), n.Failed+int64(d.failures) })
+	return d
+}
+
+// cut takes n entries off the beginning, and the further ones of the last object among them.
+func cut(all []outbox.Entry, n int) (first, rest []outbox.Entry) {
+	for n = min(n, len(all)); n < len(all) && all[n].Key == all[n-1].Key; {
+		n++
+	}
+	return all[:n], all[n:]
+}
+
+func (d *delivery) hopeless() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.done) == 0 && d.failures >= giveUp
+}
+
+// giveUpAt notes the first key that has not had its turn.
+func (d *delivery) giveUpAt(key string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.untried == "" || key < d.untried {
+		d.untried = key
+	}
+}
+
+// drive sends entries one batch after the other. If the target refuses a batch, the entries are
+// tried singly: the target may object to only one.
+func (d *delivery) drive(ctx context.Context, lane []outbox.Entry, batch int) {
+	for len(lane) > 0 && ctx.Err() == nil {
+		n := min(batch, len(lane))
+		switch {
+		case d.attempt(ctx, lane[:n]):
+			lane = lane[n:]
+		case n > 1:
+			batch = 1
+		default: // later events of the object wait behind the refused event
+			if _, lane = cut(lane, 1); len(lane) > 0 && d.hopeless() {
+				d.giveUpAt(lane[0].Key)
+				return
+			}
+		}
+	}
+}
+
+// attempt reports whether the target took entries.
+func (d *delivery) attempt(ctx context.Context, entries []outbox.Entry) bool {
+	messages, n, err := d.messages(ctx, entries)
+	for i := 0; err == nil && i < len(messages); i++ {
+		err = d.to.Send(ctx, messages[i])
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil {
+		d.failures, d.failed = d.failures+1, err
+		return false
+	}
+	d.done, d.sent = append(d.done, entries...), d.sent+n
+	return true
+}
+
+// messages writes what the target gets for entries, and counts the events or audit entries.
+func (d *delivery) messages(ctx context.Context, entries []outbox.Entry) ([]target.Message, int, error) {
+	if l, ok := audit.LogAt(d.Bucket); ok {
+		return d.page(ctx, l, entries[0].Key)
+	}
+	if len(entries) == 1 {
+		body, err := d.place.Tell(&entries[0])
+		return []target.Message{{Key: d.place.Bucket + "/" + entries[0].Key, Body: body}}, 1, err
+	}
+	var batch struct{ Records []events.Record }
+	for i := range entries {
+		r, _, err := d.place.Record(&entries[i])
+		if err != nil {
+			return nil, 0, err
+		}
+		batch.Records = append(batch.Records, r)
+	}
+	body, err := json.Marshal(batch)
+	return []target.Message{{Body: body}}, len(entries), err
+}
+
+// page writes the messages for a page of an audit log.
+func (d *delivery) page(ctx context.Context, l audit.Log, key string) (all []target.Message, n int, err error) {
+	entries, err := l.Page(ctx, d.s.o.Rows, key)
+	if err != nil {
+		return nil, 0, err
+	}
+	lines := make([][]byte, len(entries))
+	for i := range entries {
+		if lines[i], err = l.Message(&entries[i], d.place.Owner); err != nil {
+			return nil, 0, err
+		}
+	}
+	batch := target.Batch(d.to)
+	for some := range slices.Chunk(lines, batch) {
+		all = append(all, target.Message{Body: bytes.Join(some, []byte("\n")), Lines: batch > 1})
+	}
+	return all, len(entries), nil
+}

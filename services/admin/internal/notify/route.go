@@ -1,0 +1,176 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/outbox"
+)
+
+// Route is what one target is to hear of: the changes in a bucket, or an audit log.
+type Route struct {
+	Bucket object.BucketID
+	Target setting.Target
+}
+
+func compare(a, b Route) int {
+	return cmp.Or(slices.Compare(a.Bucket[:], b.Bucket[:]), cmp.Compare(a.Target.String(), b.Target.String()))
+}
+
+// Queue is where the route's events wait.
+func (r Route) Queue(rows metaapi.Rows) *outbox.Queue {
+	if l, ok := audit.LogAt(r.Bucket); ok {
+		return l.Queue(rows, r.Target.Name)
+	}
+	return events.Queue(rows, r.Bucket, r.Target)
+}
+
+// About begins the warning that the target does not take the route's events.
+func (r Route) About() string {
+	if l, ok := audit.LogAt(r.Bucket); ok {
+		return fmt.Sprintf("%s has not taken entries of the log %s", r.Target, l)
+	}
+	return fmt.Sprintf("%s has not taken events of bucket %s", r.Target, r.Bucket)
+}
+
+// Each route that a courier goes has a row, until the route has ended and its outbox is empty.
+// So events are found that still wait when their notification or their bucket is gone.
+
+// notedRoute is the head of such a row. Stored format.
+type notedRoute struct {
+	Bucket object.BucketID `json:"bucket"`
+	Name   string          `json:"name"`
+	Kind   string          `json:"kind"`
+	Target string          `json:"target"`
+}
+
+var routesBucket = metaapi.LogBucket("event-routes")
+
+func (r Route) row() metaapi.RowKey {
+	return metaapi.RowKey{Table: metaapi.Logs, Bucket: routesBucket, Key: r.Bucket.String() + " " + r.Target.String()}
+}
+
+// Noted lists the routes that are written down, each with the last name of its bucket.
+func Noted(ctx context.Context, rows metaapi.Rows) (map[Route]string, error) {
+	all := map[Route]string{}
+	for from, more := "", true; more; {
+		page, err := rows.Scan(ctx, metaapi.Range{Table: metaapi.Logs, Bucket: routesBucket, FromKey: from, FromExcluded: from != "", Limit: metaapi.MaxScanLimit})
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range page.Entries {
+			var n notedRoute
+			if err := json.Unmarshal(e.Head, &n); err != nil {
+				return nil, fault.Wrap(fault.Corrupt, err, "the route %q", e.Key)
+			}
+			all[Route{n.Bucket, setting.Target{Kind: n.Kind, Name: n.Target}}], from = n.Name, e.Key
+		}
+		more = page.More
+	}
+	return all, nil
+}
+
+// note writes the route down, unless that was done with the present name of the bucket. After
+// a failure the next pass tries again.
+func (c *courier) note(ctx context.Context) {
+	if c.noted != "" && c.noted == c.place.Bucket {
+		return
+	}
+	row, err := c.s.o.Rows.Get(ctx, c.row())
+	if err != nil {
+		return
+	}
+	n := notedRoute{Bucket: c.Bucket, Kind: c.Target.Kind, Target: c.Target.Name}
+	if row.Value != nil {
+		_ = json.Unmarshal(row.Value.Head, &n) // a damaged row is written anew
+	}
+	c.place.Bucket = cmp.Or(c.place.Bucket, n.Name, c.Bucket.String())
+	if n.Name != c.place.Bucket {
+		n.Name = c.place.Bucket
+		head, _ := json.Marshal(n) // of texts, which cannot fail
+		if _, err := c.s.o.Rows.Put(ctx, c.row(), &metaapi.Value{Head: head}); err != nil {
+			return
+		}
+	}
+	c.noted = n.Name
+}
+
+// forget takes back what note wrote, and reports whether that succeeded.
+func (c *courier) forget(ctx context.Context) bool {
+	c.noted = ""
+	_, err := metaapi.Remove(ctx, c.s.o.Rows, []metaapi.RowKey{c.row()})
+	return err == nil
+}
+
+// forgotten reports whether the process that sends has finished the route. Until then this
+// process stands by.
+func (c *courier) forgotten(ctx context.Context) bool {
+	row, err := c.s.o.Rows.Get(ctx, c.row())
+	return err == nil && row.Value == nil
+}
+
+// resume has couriers go the routes that an earlier process left unfinished.
+func (s *Sender) resume(ctx context.Context, working *sync.WaitGroup) {
+	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
+		noted, err := Noted(ctx, s.o.Rows)
+		if err != nil {
+			sleep(ctx, pause, nil)
+			continue
+		}
+		for r := range noted {
+			if s.o.Targets[r.Target] != nil {
+				s.start(ctx, working, r)
+			}
+		}
+		return
+	}
+}
+
+// dropPages is how many pages of an outbox one call of Drop looks at.
+const dropPages = 10
+
+// Drop throws events away that wait on a route: those of one object, or with an empty key all.
+// It returns how many, and whether it has to be called again for the rest.
+func (r Route) Drop(ctx context.Context, rows metaapi.Rows, key string) (dropped int, more bool, err error) {
+	q := r.Queue(rows)
+	for from, pages := key, 0; pages < dropPages || dropped == 0; pages++ {
+		batch, err := q.Next(ctx, from)
+		if err != nil {
+			return dropped, false, err
+		}
+		waiting := slices.DeleteFunc(batch.Entries, func(e outbox.Entry) bool { return key != "" && e.Key != key })
+		if err := q.Take(ctx, waiting); err != nil {
+			return dropped, false, err
+		}
+		if dropped += len(waiting); len(waiting) > 0 && batch.Next != "" {
+			continue
+		}
+		if from = batch.Next; from == "" || key != "" {
+			return dropped, false, nil
+		}
+	}
+	return dropped, true, nil
+}
+
+// Forget ends a route that nobody goes any more, once Drop has emptied the outbox.
+func (r Route) Forget(ctx context.Context, rows metaapi.Rows) error {
+	q := r.Queue(rows)
+	gap, err := q.Gap(ctx)
+	if err == nil {
+		err = q.Mended(ctx, gap)
+	}
+	if err == nil {
+		_, err = metaapi.Remove(ctx, rows, []metaapi.RowKey{r.row()})
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hangar.example/hangar.git/shared/domain/setting"
+)
+
+// address is where a target is, with the options that the operator gave.
+type address struct {
+	*url.URL
+	// secret followed the URL after a space.
+	secret string
+	// tls is nil for a connection without encryption.
+	tls *tls.Config
+
+	// options are those that nobody has asked for yet, known the names that were asked for.
+	options url.Values
+	known   []string
+	// wrong is the first option with a value that makes no sense.
+	wrong error
+}
+
+// newAddress reads the options of a URL. Those of a webhook stand behind #, because the query
+// is sent to the webhook.
+func newAddress(u *url.URL, s scheme, secret string) (a *address, err error) {
+	text := u.RawQuery
+	if s.kind == setting.WebhookTarget {
+		text = u.EscapedFragment()
+	}
+	a = &address{URL: u, secret: secret}
+	if a.options, err = url.ParseQuery(strings.ReplaceAll(text, "+", "%2B")); err != nil { // as in base64
+		return nil, errors.New("options are written NAME=VALUE&NAME=VALUE, with %25 for a percent sign")
+	}
+	if s.secure {
+		a.tls, err = a.trust()
+	}
+	return a, err
+}
+
+// values takes all values of an option.
+func (a *address) values(name string) []string {
+	all := a.options[name]
+	delete(a.options, name)
+	a.known = append(a.known, name)
+	return all
+}
+
+// text takes the value of an option, empty if there is none.
+func (a *address) text(name string) string { return cmp.Or(a.values(name)...) }
+
+// choice takes an option that has one of some values, by default the first.
+func (a *address) choice(name string, values ...string) string {
+	v := cmp.Or(a.text(name), values[0])
+	if !slices.Contains(values, v) {
+		a.wrong = cmp.Or(a.wrong, fmt.Errorf("the option %s is one of: %s", name, strings.TrimPrefix(strings.Join(values, ", "), ", ")))
+	}
+	return v
+}
+
+// number takes an option from least, the default, to most.
+func (a *address) number(name string, least, most int) int {
+	n, err := strconv.Atoi(cmp.Or(a.text(name), strconv.Itoa(least)))
+	if err != nil || n < least || n > most {
+		a.wrong = cmp.Or(a.wrong, fmt.Errorf("the option %s is a number from %d to %d", name, least, most))
+	}
+	return n
+}
+
+// mistake says what is wrong with the options, once the target has taken those that it knows.
+func (a *address) mistake() error {
+	if a.wrong != nil {
+		return a.wrong
+	}
+	for _, name := range slices.Sorted(maps.Keys(a.options)) {
+		if a.options.Get(name) != "" { // a word without a value is the anchor of a page
+			return fmt.Errorf("%s:// has no option %.20q; there are: %s", a.Scheme, name, strings.Join(a.known, ", "))
+		}
+	}
+	return nil
+}
+
+// name is the path of the address: a topic, a subject or a key.
+func (a *address) name() string { return strings.TrimPrefix(a.Path, "/") }
+
+// account is the user and the password, which may follow the address in place of standing in it.
+func (a *address) account() (user, password string) {
+	password, _ = a.User.Password()
+	return a.User.Username(), cmp.Or(a.secret, password)
+}
+
+// hostPort is the host with its port, or with the usual port of the protocol.
+func (a *address) hostPort(plain, secure string) string {
+	if a.tls != nil {
+		plain = secure
+	}
+	return net.JoinHostPort(a.Hostname(), cmp.Or(a.Port(), plain))
+}
+
+// trust reads whom to trust, and with which certificate to answer.
+func (a *address) trust() (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: a.choice("verify", "on", "off") == "off"}
+	if file := a.text("ca"); file != "" {
+		pem, err := os.ReadFile(file)
+		if err != nil {
+			return nil, fmt.Errorf("the option ca: %w", err)
+		}
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("the option ca: %s holds no certificate in PEM", file)
+		}
+	}
+	cert, key := a.text("cert"), a.text("key")
+	if cert == "" && key == "" {
+		return c, nil
+	}
+	// The files are read for each connection, so that a renewed certificate needs no restart.
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		pair, err := tls.LoadX509KeyPair(cert, key)
+		if err != nil {
+			return nil, fmt.Errorf("the options cert and key: %w", err)
+		}
+		return &pair, nil
+	}
+	_, err := c.GetClientCertificate(nil)
+	return c, err
+}
+
+// dial connects to a host, with TLS if the address says so.
+func (a *address) dial(ctx context.Context, network, host string) (net.Conn, error) {
+	plain := &net.Dialer{Timeout: connectTimeout}
+	if a.tls == nil {
+		return plain.DialContext(ctx, network, host)
+	}
+	return (&tls.Dialer{NetDialer: plain, Config: a.tls}).DialContext(ctx, network, host)
+}

@@ -1,0 +1,230 @@
+package target
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/wire/freeport"
+)
+
+// patient is how long a test waits for a broker on a busy machine.
+const patient = 3 * time.Minute
+
+// program finds a broker's program, or skips the test.
+func program(t *testing.T, name string) string {
+	t.Helper()
+	for _, candidate := range []string{name, "/usr/sbin/" + name, "/usr/lib/rabbitmq/bin/" + name} {
+		if path, err := exec.LookPath(candidate); err == nil {
+			return path
+		}
+	}
+	t.Skipf("%s is not installed", name)
+	return ""
+}
+
+func long(t *testing.T) {
+	t.Helper()
+	if os.Getenv("HANGAR_LONG") == "" {
+		t.Skip("the broker takes long to start: set HANGAR_LONG=1")
+	}
+}
+
+// broker is a real broker in a process of its own, with a certificate for 127.0.0.1.
+type broker struct {
+	t *testing.T
+	// dir holds cert.pem and key.pem, for the broker and its clients alike.
+	dir string
+	// plain and secure are ports without and with TLS; spare is for the broker's own use.
+	plain, secure, spare string
+	command              func(b *broker) *exec.Cmd
+	process              *exec.Cmd
+	ended                chan struct{}
+}
+
+// startBroker starts a broker on free ports, and on others if somebody took the first.
+func startBroker(t *testing.T, command func(b *broker) *exec.Cmd) *broker {
+	t.Helper()
+	b := &broker{t: t, dir: t.TempDir(), command: command}
+	b.certify()
+	t.Cleanup(b.kill)
+	for range 3 {
+		for _, port := range []*string{&b.plain, &b.secure, &b.spare} {
+			addr, err := freeport.Addr(t.Context())
+			check(t, err)
+			_, *port, _ = net.SplitHostPort(addr)
+		}
+		if b.start() {
+			return b
+		}
+	}
+	t.Fatal("the broker does not start")
+	return nil
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// file writes a file into the broker's folder, and returns the path.
+func (b *broker) file(name, text string) string {
+	path := filepath.Join(b.dir, name)
+	check(b.t, os.WriteFile(path, []byte(b.fill(text)), 0o600))
+	return path
+}
+
+// fill puts the broker's ports and folder into a text.
+func (b *broker) fill(text string) string {
+	return strings.NewReplacer("$PLAIN", b.plain, "$SECURE", b.secure, "$SPARE", b.spare, "$DIR", b.dir).Replace(text)
+}
+
+func (b *broker) certify() {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	check(b.t, err)
+	c := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
+	}
+	cert, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
+	check(b.t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	check(b.t, err)
+	certText, keyText := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	b.file("cert.pem", string(certText))
+	b.file("key.pem", string(keyText))
+	b.file("both.pem", string(keyText)+string(certText))
+}
+
+// start reports whether the broker came to listen on both ports.
+func (b *broker) start() bool {
+	log, err := os.Create(filepath.Join(b.dir, "log"))
+	check(b.t, err)
+	defer log.Close()
+	process, ended := b.command(b), make(chan struct{})
+	process.Dir, process.Stdout, process.Stderr, process.SysProcAttr = b.dir, log, log, &syscall.SysProcAttr{Setpgid: true}
+	check(b.t, process.Start())
+	b.process, b.ended = process, ended
+	go func() { process.Wait(); close(ended) }()
+	deadline := time.After(patient)
+	for !listens(b.plain) || !listens(b.secure) {
+		select {
+		case <-ended:
+			said, _ := os.ReadFile(log.Name())
+			b.t.Logf("%s", said)
+			return false
+		case <-deadline:
+			b.t.Fatal("the broker does not listen")
+		case <-time.After(20 * time.Millisecond): // polls another process
+		}
+	}
+	return true
+}
+
+func listens(port string) bool {
+	conn, err := net.Dial("tcp", "127.0.0.1:"+port)
+	return err == nil && conn.Close() == nil
+}
+
+func (b *broker) signal(s syscall.Signal) { syscall.Kill(-b.process.Process.Pid, s) }
+
+func (b *broker) kill() {
+	if b.process != nil {
+		b.signal(syscall.SIGKILL)
+		<-b.ended
+		b.process = nil
+	}
+}
+
+// try sends a message to each address: the error has to contain the text, or be nil without one.
+func (b *broker) try(want map[string]string) {
+	b.t.Helper()
+	for address, text := range want {
+		err := at(b.t, b.fill(address)).Send(b.t.Context(), Message{Key: "photos/a", Body: []byte(`"hello"`)})
+		if (err == nil) != (text == "") || err != nil && (!strings.Contains(err.Error(), text) || strings.Contains(err.Error(), "s3cr3t")) {
+			b.t.Errorf("%s: %v, want %q", address, err, text)
+		}
+	}
+}
+
+// outlive shows that a message counts as taken neither while the broker stands still nor while
+// it is dead, and that the same target goes on after a restart.
+func (b *broker) outlive(address string) {
+	b.t.Helper()
+	to := at(b.t, b.fill(address))
+	send := func(within time.Duration) error {
+		ctx, cancel := context.WithTimeout(b.t.Context(), within)
+		defer cancel()
+		return to.Send(ctx, Message{Key: "photos/a", Body: []byte(`"again"`)})
+	}
+	check(b.t, send(patient))
+	b.signal(syscall.SIGSTOP)
+	// The signal reaches the threads of a process one after the other.
+	for deadline := time.Now().Add(patient); send(200*time.Millisecond) == nil; {
+		if time.Now().After(deadline) {
+			b.t.Fatal("a broker that stands still takes messages")
+		}
+	}
+	b.signal(syscall.SIGCONT)
+	check(b.t, send(patient))
+	b.kill()
+	if send(time.Second) == nil {
+		b.t.Error("a dead broker took a message")
+	}
+	for deadline := time.Now().Add(patient); !b.start(); { // somebody has the port for a moment
+		if time.Now().After(deadline) {
+			b.t.Fatal("the broker does not start again")
+		}
+	}
+	eventually(b.t, func() error { return send(patient) })
+}
+
+func eventually(t *testing.T, f func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(patient); ; time.Sleep(100 * time.Millisecond) { // polls another process
+		if err := f(); err == nil {
+			return
+		} else if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}
+
+// says runs a broker's own client, whose output has to contain a text.
+func (b *broker) says(want, name, args string) {
+	b.t.Helper()
+	out, err := exec.Command(program(b.t, name), strings.Fields(b.fill(args))...).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), want) {
+		b.t.Errorf("%s %s: %s, %v; want %s", name, args, out, err, want)
+	}
+}
+
+// TestASilentBroker: whoever accepts connections and says nothing holds no message beyond its time.
+func TestASilentBroker(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	defer l.Close()
+	for _, address := range []string{"kafka://%s/t", "amqp://%s?exchange=e", "mqtt://%s/t", "redis://%s/k", "rediss://%s/k", "http://%s/"} {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		if err := at(t, fmt.Sprintf(address, l.Addr())).Send(ctx, Message{Body: []byte("{}")}); err == nil {
+			t.Errorf("%s took a message", address)
+		}
+		cancel()
+	}
+}

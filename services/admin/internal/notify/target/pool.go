@@ -1,0 +1,116 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+)
+
+// session is a connection to a broker that carries one message at a time, so that each
+// acknowledgement and each refusal belongs to a known message.
+type session interface {
+	// send returns nil once the broker has acknowledged a message. It returns when the session
+	// is closed.
+	send(ctx context.Context, m Message) error
+	// close may be called more than once, and during send. It does not wait for the broker.
+	close()
+}
+
+// pool is a Target made of up to AtOnce sessions. A session that failed is never used again:
+// no client library reconnects or repeats messages on its own.
+type pool struct {
+	connect func(context.Context) (session, error)
+	// onlyEvents says that the broker keeps messages in a format made for events.
+	onlyEvents bool
+	// busy has an element for each message under way.
+	busy chan struct{}
+
+	mu   sync.Mutex
+	idle []session // guarded by mu
+}
+
+func newPool(connect func(context.Context) (session, error)) *pool {
+	return &pool{connect: connect, busy: make(chan struct{}, AtOnce)}
+}
+
+var errSilent = fmt.Errorf("the broker has not answered within %v", sendTimeout)
+
+// Send implements Target.
+func (p *pool) Send(ctx context.Context, m Message) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, sendTimeout, errSilent)
+	defer cancel()
+	select {
+	case p.busy <- struct{}{}:
+		defer func() { <-p.busy }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	// The broker may have closed an idle session long ago: then a new session decides.
+	if s := p.take(); s != nil {
+		if err := p.use(ctx, s, m); err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+	connecting, connected := context.WithTimeout(ctx, connectTimeout)
+	defer connected()
+	s, err := p.connect(connecting)
+	if err != nil {
+		return err
+	}
+	return p.use(ctx, s, m)
+}
+
+// take returns an idle session, nil if there is none.
+func (p *pool) take() (s session) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := len(p.idle); n > 0 {
+		s, p.idle = p.idle[n-1], p.idle[:n-1]
+	}
+	return s
+}
+
+// use sends a message, and keeps the session if the broker took the message.
+func (p *pool) use(ctx context.Context, s session, m Message) error {
+	stop := context.AfterFunc(ctx, s.close)
+	err := s.send(ctx, m)
+	if stop() && err == nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.idle = append(p.idle, s)
+		return nil
+	}
+	s.close()
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// Close implements Target.
+func (p *pool) Close() {
+	for s := p.take(); s != nil; s = p.take() {
+		s.close()
+	}
+}
+
+// greet connects to a broker and has hello begin a session. If hello fails, or ctx ends first,
+// the connection is closed.
+func greet(ctx context.Context, a *address, host string, hello func(net.Conn) (session, error)) (session, error) {
+	conn, err := a.dial(ctx, "tcp", host)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	s, err := hello(conn)
+	if !stop() {
+		err = errors.New("the broker accepts connections and does not answer")
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return s, nil
+}

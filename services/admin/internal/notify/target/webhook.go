@@ -1,0 +1,101 @@
+package target
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// maxBatch bounds the events in one request.
+const maxBatch = 1000
+
+// webhook is a program that takes messages by HTTP.
+type webhook struct {
+	address, authorization string
+	// signingKey is empty for requests without a signature.
+	signingKey []byte
+	batch      int
+	client     *http.Client
+}
+
+func newWebhook(a *address) (Target, error) {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxIdleConnsPerHost, transport.TLSClientConfig = AtOnce, a.tls
+	endpoint := *a.URL
+	endpoint.Fragment, endpoint.RawFragment = "", ""
+	w := &webhook{address: endpoint.String(), authorization: a.secret, batch: a.number("batch", 1, maxBatch), client: &http.Client{
+		Transport: transport, Timeout: sendTimeout,
+		// Events go where the operator says, and nowhere else.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+	if a.secret != "" && !strings.Contains(a.secret, " ") {
+		w.authorization = "Bearer " + a.secret
+	}
+	key, encoded := strings.CutPrefix(a.text("sign"), "whsec_")
+	if w.signingKey = []byte(key); encoded {
+		var err error
+		if w.signingKey, err = base64.StdEncoding.DecodeString(key); err != nil || key == "" {
+			return nil, errors.New("in the option sign, base64 follows whsec_")
+		}
+	}
+	return w, nil
+}
+
+// sign adds the headers of the Standard Webhooks specification. A message that is sent again
+// has the same id.
+func (w *webhook) sign(h http.Header, body []byte, now time.Time) {
+	sum := sha256.Sum256(body)
+	id, at := fmt.Sprintf("msg_%x", sum[:16]), strconv.FormatInt(now.Unix(), 10)
+	mac := hmac.New(sha256.New, w.signingKey)
+	mac.Write([]byte(id + "." + at + "."))
+	mac.Write(body)
+	h.Set("Webhook-Id", id)
+	h.Set("Webhook-Timestamp", at)
+	h.Set("Webhook-Signature", "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+}
+
+// Send implements Target.
+func (w *webhook) Send(ctx context.Context, m Message) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, w.address, bytes.NewReader(m.Body))
+	if err != nil {
+		return errors.New("the address is no URL")
+	}
+	r.Header.Set("Content-Type", "application/json")
+	if m.Lines {
+		r.Header.Set("Content-Type", "application/x-ndjson")
+	}
+	r.Header.Set("User-Agent", "Hangar")
+	if w.authorization != "" {
+		r.Header.Set("Authorization", w.authorization)
+	}
+	if len(w.signingKey) > 0 {
+		w.sign(r.Header, m.Body, time.Now())
+	}
+	resp, err := w.client.Do(r)
+	if about, ok := errors.AsType[*url.Error](err); ok {
+		err = about.Err // addresses may have secrets in them
+	}
+	if err != nil {
+		return err
+	}
+	const most = 64 << 10
+	_, _ = io.CopyN(io.Discard, resp.Body, most) // so that the connection may be used again
+	_ = resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("the webhook answered %s", resp.Status)
+	}
+	return nil
+}
+
+// Close implements Target.
+func (w *webhook) Close() { w.client.CloseIdleConnections() }

@@ -1,0 +1,99 @@
+package ops
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/rows/usage"
+)
+
+// bucketID is the id of a bucket with a global name, or the id that a text is.
+func (o *Ops) bucketID(text string) (object.BucketID, bool) {
+	if b := o.View().Alias(text); b != nil {
+		return b.ID, true
+	}
+	id, err := object.ParseBucketID(text)
+	return id, err == nil
+}
+
+// AuditEntries reads a page of an audit log: see audit.Log.Read. The filter's bucket is a name or
+// an id.
+func (o *Ops) AuditEntries(ctx context.Context, l audit.Log, f audit.Filter, after string) ([]audit.Entry, string, error) {
+	if err := o.needRows(); err != nil {
+		return nil, "", err
+	}
+	if id, ok := o.bucketID(f.Bucket); ok {
+		f.BucketID = id.String()
+	}
+	return l.Read(ctx, o.rows, f, after)
+}
+
+const (
+	// countedAtOnce buckets are counted at the same time.
+	countedAtOnce = 8
+	// countedLive is for up to how many buckets a report counts what they hold now.
+	countedLive = 256
+)
+
+// Stored counts what all buckets hold. Empty buckets are left out.
+func (o *Ops) Stored(ctx context.Context) ([]usage.Line, error) {
+	return o.stored(ctx, o.View().BucketIDs())
+}
+
+func (o *Ops) stored(ctx context.Context, ids []object.BucketID) ([]usage.Line, error) {
+	counted := make([]Usage, len(ids))
+	counting, ctx := errgroup.WithContext(ctx)
+	counting.SetLimit(countedAtOnce)
+	for i, id := range ids {
+		counting.Go(func() (err error) { counted[i], err = o.Usage(ctx, id); return err })
+	}
+	if err := counting.Wait(); err != nil {
+		return nil, err
+	}
+	all := []usage.Line{}
+	for i, u := range counted {
+		l := usage.Line{Bucket: ids[i], Objects: u.Objects.Count, StoredBytes: u.Objects.Bytes + u.Versions.Bytes + u.Parts.Bytes + u.Items.Bytes}
+		if names := o.View().GlobalAliases(l.Bucket); len(names) > 0 {
+			l.Name = names[0]
+		}
+		if l.Objects != 0 || l.StoredBytes != 0 {
+			all = append(all, l)
+		}
+	}
+	return all, nil
+}
+
+// UsageReport adds usage up. The query's key is an id or a name, and bucket an id, a name or empty.
+// Errors: NotFound (the bucket), those of usage.Report.
+func (o *Ops) UsageReport(ctx context.Context, q usage.Query, bucket string) (rows []usage.Row, err error) {
+	if err := o.needRows(); err != nil {
+		return nil, err
+	}
+	v := o.View()
+	if q.Key != "" && v.Key(q.Key) == nil { // a name, or the id of a deleted key
+		for _, k := range v.Keys() {
+			if k.Name == q.Key {
+				q.Key = k.ID
+				break
+			}
+		}
+	}
+	ids := v.BucketIDs()
+	if bucket != "" {
+		var ok bool
+		if q.Bucket, ok = o.bucketID(bucket); !ok {
+			return nil, fault.New(fault.NotFound, "no bucket is called %.100q: name a deleted bucket by its id", bucket)
+		}
+		ids = []object.BucketID{q.Bucket}
+	}
+	if q.Stores() && len(ids) <= countedLive && q.Until.After(o.now().Truncate(q.Step.Length())) {
+		if q.Now, err = o.stored(ctx, ids); err != nil {
+			return nil, err
+		}
+	}
+	return usage.Report(ctx, o.rows, q)
+}

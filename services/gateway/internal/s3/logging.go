@@ -1,0 +1,85 @@
+package s3
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"hangar.example/hangar.git/services/gateway/internal/access"
+	"hangar.example/hangar.git/services/gateway/internal/content"
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+)
+
+var invalidLogTarget = code("InvalidTargetBucketForLogging", http.StatusBadRequest, "The target bucket for logging does not exist, or you may not write to it")
+
+// withLogWriter adds to a change of logging that log objects are written with the caller's
+// rights. Other changes stay as they are.
+func (c *call) withLogWriter(change setting.Change) (setting.Change, error) {
+	if change.Name != setting.LoggingName || len(change.Value) == 0 {
+		return change, nil
+	}
+	var l setting.Logging
+	if err := json.Unmarshal(change.Value, &l); err != nil {
+		return change, err
+	}
+	if c.key == nil {
+		return change, fail(accessDenied, "")
+	}
+	l.Key = c.key.ID
+	// The caller may be a temporary key with fewer rights than the key that writes later.
+	ask := c.api.askToLog(&l, l.Prefix+c.api.Now().UTC().Format("2006-01-02"))
+	_, target, err := c.api.admitLog(c.ctx, &l, ask)
+	if fault.Is(err, fault.Denied) || fault.Is(err, fault.NotFound) || err == nil && !c.admission.May(ask) {
+		return change, failWith(invalidLogTarget, "", "TargetBucket", l.Bucket)
+	}
+	if err != nil {
+		return change, err
+	}
+	l.BucketID = target.ID.String()
+	return setting.Of(change.Name, l)
+}
+
+// askToLog is the question whether a log object may be written. To policies the write looks like
+// a request by TLS from no address.
+func (a *API) askToLog(l *setting.Logging, name string) access.Ask {
+	facts := a.Facts(&httpd.Request{TLS: true, TLSVersion: "1.3"}, nil, &sigv4.Identity{Region: a.Region}, l.Key)
+	return access.Ask{Bucket: l.Bucket, Key: name, Need: access.Write, Action: "s3:" + putAction, Facts: facts.Of}
+}
+
+// admitLog lets the key of a log into the bucket that takes the log.
+func (a *API) admitLog(ctx context.Context, l *setting.Logging, ask access.Ask) (*access.Admission, *control.Bucket, error) {
+	right := new(access.Admission)
+	if _, err := right.Admit(ctx, a.Source(), a.Now, a.View(), access.Who{KeyID: l.Key}); err != nil {
+		return nil, nil, err
+	}
+	target, err := right.Bucket(ctx, ask)
+	if err == nil && l.BucketID != "" && l.BucketID != target.ID.String() && l.BucketID != target.ID.Long() {
+		err = fault.New(fault.NotFound, "the name %s belongs to another bucket now", l.Bucket)
+	}
+	return right, target, err
+}
+
+// PutLog stores a log object, if the log's key may still write it.
+func (a *API) PutLog(ctx context.Context, l *setting.Logging, name string, lines []byte) error {
+	right, target, err := a.admitLog(ctx, l, a.askToLog(l, name))
+	if err != nil {
+		return err
+	}
+	body, err := content.New(content.Source{Reader: bytes.NewReader(lines), Length: int64(len(lines)), Limit: maxPutBytes})
+	if err != nil {
+		return err
+	}
+	ctx = events.On(metaapi.WithAdmission(ctx, right), &events.Occasion{Event: events.Put, Key: l.Key})
+	_, err = a.Store.Put(ctx, objects.PutInput{
+		Location: objects.Location{Bucket: target.ID, Key: name}, Body: body, Metadata: objects.Metadata{ContentType: "text/plain"},
+	})
+	return err
+}

@@ -1,0 +1,200 @@
+package trail
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
+)
+
+const (
+	// deliverAfter is how long lines are gathered for a log object, and objectBytes how many bytes.
+	deliverAfter, objectBytes = time.Minute, 4 << 20
+	// maxWaiting bounds the bytes of all lines that are not stored yet.
+	maxWaiting = 32 << 20
+	// lastTimeout is how long the end of a process waits for log objects to be stored.
+	lastTimeout = 5 * time.Second
+	// putsAtOnce log objects are written at the same time.
+	putsAtOnce = 8
+	// warnFor is how long operators are warned of a log object that was not stored.
+	warnFor = time.Hour
+)
+
+// Put stores a log object.
+type Put func(ctx context.Context, l *setting.Logging, name string, lines []byte) error
+
+// destination is where the lines about a bucket go, as the bucket was set when they came.
+type destination struct {
+	source object.BucketID
+	setting.Logging
+	// day is that of the requests, for folders by EventTime.
+	day time.Time
+}
+
+// logObject is lines that become one object.
+type logObject struct {
+	destination
+	sourceName string
+	// name is empty until the first attempt, so that a second attempt replaces the first.
+	name  string
+	lines []byte
+}
+
+// bucketLogs writes the logs of buckets (PutBucketLogging).
+type bucketLogs struct {
+	o Options
+	// added and filled wake run. Both have room for one element.
+	added, filled chan struct{}
+	lost          atomic.Int64
+
+	mu sync.Mutex
+	// Guarded by mu: objects that grow, objects that wait, the bytes of both, and when and why the
+	// last object about a bucket was not stored.
+	open     map[destination]*logObject
+	closed   []*logObject
+	waiting  int
+	problems map[object.BucketID]problem
+}
+
+type problem struct {
+	at  time.Time
+	why fault.Kind
+}
+
+func newBucketLogs(o Options) *bucketLogs {
+	return &bucketLogs{
+		o: o, added: make(chan struct{}, 1), filled: make(chan struct{}, 1),
+		open: map[destination]*logObject{}, problems: map[object.BucketID]problem{},
+	}
+}
+
+func wake(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (b *bucketLogs) add(now time.Time, o *webapi.Outcome) {
+	began := now.Add(-o.Took).UTC()
+	lines, to := accessLines(b.o.View().Cluster.ID, began, o), destination{source: o.About.Bucket.ID, Logging: *o.About.Bucket.Logging}
+	if to.Partitioned == setting.EventTime {
+		to.day = began.Truncate(24 * time.Hour)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.waiting >= maxWaiting {
+		b.lost.Add(int64(bytes.Count(lines, []byte("\n"))))
+		return
+	}
+	l := b.open[to]
+	if l == nil {
+		l = &logObject{destination: to, sourceName: o.About.BucketName}
+		b.open[to] = l
+		wake(b.added)
+	}
+	if l.lines, b.waiting = append(l.lines, lines...), b.waiting+len(lines); len(l.lines) >= objectBytes || b.waiting >= maxWaiting/2 {
+		b.closed = append(b.closed, l)
+		delete(b.open, to)
+		wake(b.filled)
+	}
+}
+
+// nameOf is the key of a log object, as Amazon names them.
+func (b *bucketLogs) nameOf(l *logObject) string {
+	at, name := b.o.Now().UTC(), l.Prefix
+	if l.Partitioned == setting.EventTime {
+		at = l.day
+	}
+	if l.Partitioned != "" {
+		name += fmt.Sprintf("%s/%s/%s/%s", webapi.Account, b.o.View().Cluster.Region, l.sourceName, at.Format("2006/01/02/"))
+	}
+	var unique [8]byte
+	_, _ = rand.Read(unique[:]) // which never fails
+	return fmt.Sprintf("%s%s-%X", name, at.Format("2006-01-02-15-04-05"), unique)
+}
+
+// deliver stores all lines, and reports whether some have to be tried again.
+func (b *bucketLogs) deliver(ctx context.Context, put Put) (again bool) {
+	b.mu.Lock()
+	all := slices.AppendSeq(b.closed, maps.Values(b.open))
+	b.closed = nil
+	clear(b.open)
+	b.mu.Unlock()
+	var putting errgroup.Group
+	putting.SetLimit(putsAtOnce)
+	for _, l := range all {
+		if l.name == "" {
+			l.name = b.nameOf(l)
+		}
+		putting.Go(func() error { return b.settle(ctx, l, put(ctx, &l.Logging, l.name, l.lines)) })
+	}
+	return putting.Wait() != nil
+}
+
+// settle notes what became of a log object. It returns the error if the object waits on.
+func (b *bucketLogs) settle(ctx context.Context, l *logObject, err error) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if delete(b.problems, l.source); err != nil {
+		b.problems[l.source] = problem{time.Now(), fault.KindOf(err)}
+		if ctx.Err() != nil || slices.Contains([]fault.Kind{fault.Unavailable, fault.Indeterminate, fault.Overloaded}, fault.KindOf(err)) {
+			b.closed = append(b.closed, l)
+			return err
+		}
+		b.lost.Add(int64(bytes.Count(l.lines, []byte("\n"))))
+		b.o.Log.WarnContext(ctx, "a log object was refused, and its lines are lost", "bucket", l.source, "target", l.Bucket, "key", l.Key, "error", err)
+	}
+	b.waiting -= len(l.lines)
+	return nil
+}
+
+func (b *bucketLogs) warnings() (all []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	maps.DeleteFunc(b.problems, func(_ object.BucketID, p problem) bool { return time.Since(p.at) > warnFor })
+	for id, p := range b.problems {
+		all = append(all, fmt.Sprintf("the log of bucket %s could not be written (%s): see the gateway's log", id, p.why))
+	}
+	slices.Sort(all)
+	return all[:min(len(all), putsAtOnce)]
+}
+
+func (b *bucketLogs) run(ctx context.Context, put Put) error {
+	for filled := b.filled; ctx.Err() == nil; {
+		select {
+		case <-b.added:
+		case <-ctx.Done():
+		}
+		select {
+		case <-time.After(deliverAfter):
+		case <-filled:
+		case <-ctx.Done():
+			continue
+		}
+		attempt, cancel := context.WithTimeout(ctx, deliverAfter)
+		if filled = b.filled; b.deliver(attempt, put) {
+			filled = nil // the store gets a whole pause
+			wake(b.added)
+		}
+		cancel()
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTimeout)
+	defer cancel()
+	if b.deliver(last, put) {
+		b.o.Log.WarnContext(ctx, "log objects could not be stored before the end")
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package trail
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/audit"
+)
+
+var noon = time.Date(2026, 2, 6, 12, 0, 38, 0, time.UTC)
+
+func download() *webapi.Outcome {
+	return &webapi.Outcome{Op: "GetObject", Status: 206, Out: 10, Took: 7 * time.Millisecond, About: webapi.About{
+		Via: audit.ViaS3, Address: netip.MustParseAddr("192.0.2.3"), Identity: &sigv4.Identity{KeyID: "GK1", Region: "r", Presigned: true}, Key: &control.Key{ID: "GK1"},
+		Bucket: &control.Bucket{}, BucketName: "photos", Object: audit.Object{Key: "a b/\n.jpg", Version: "v1"},
+		Answer: []httpd.Field{{Name: "Content-Range", Value: "bytes 0-9/4000"}},
+		From: &httpd.Request{
+			ID: "REQUEST", Method: "GET", RawPath: "/photos/a%20b/%0A.jpg", RawQuery: "X-Amz-%53ignature=s3cr3t&X-Amz-Security-Token=s3cr3t&x=1", Host: "s3.test", TLSVersion: "1.3",
+			Headers: []httpd.Field{{Name: "User-Agent", Value: `say "hi"`}, {Name: "Referer", Value: "https://s3.test/page?Signature=s3cr3t"}},
+		},
+	}}
+}
+
+// TestAccessLines: the 26 fields of Amazon's format, which no client can break out of.
+func TestAccessLines(t *testing.T) {
+	const want = `OWNER photos [06/Feb/2026:12:00:38 +0000] 192.0.2.3 arn:aws:iam::000000000000:user/GK1 REQUEST REST.GET.OBJECT a%20b/%0A.jpg ` +
+		`"GET /photos/a%20b/%0A.jpg?X-Amz-%53ignature=XXXX&X-Amz-Security-Token=XXXX&x=1 HTTP/1.1" 206 - 10 4000 7 - "https://s3.test/page?Signature=XXXX" "say %22hi%22" v1 ` +
+		"- SigV4 - QueryString s3.test TLSv1.3 - -\n"
+	o := download()
+	if got := string(accessLines("OWNER", noon, o)); got != want {
+		t.Errorf("\n%swant\n%s", got, want)
+	}
+	o.Op, o.About.Batch = "DeleteObjects", []audit.Object{{Key: "a"}, {Key: "b", Error: "AccessDenied"}}
+	field := regexp.MustCompile(`\[[^]]*]|"[^"]*"|\S+`)
+	for line := range strings.Lines(string(accessLines("OWNER", noon, o))) {
+		if n := len(field.FindAllString(line, -1)); n != 26 {
+			t.Errorf("%d fields in %s", n, line)
+		}
+	}
+	for op, want := range map[string]string{
+		"PutObject": "PUT.OBJECT", "HeadBucket": "HEAD.BUCKET", "ListObjectsV2": "GET.BUCKET", "DeleteObjects": "POST.MULTI_OBJECT_DELETE", "UploadPart": "PUT.PART",
+		"GetBucketVersioning": "GET.VERSIONING", "GetBucketLogging": "GET.LOGGING_STATUS", "GetBucketPolicy": "GET.BUCKETPOLICY", "PutObjectTagging": "PUT.OBJECT_TAGGING",
+	} {
+		o.Op = op
+		if o.About.From.Method, _, _ = strings.Cut(want, "."); operationOf(o) != "REST."+want {
+			t.Errorf("%s is %s", op, operationOf(o))
+		}
+	}
+}
+
+// TestLogObjectsWait: an object that may have been stored is tried again under the same name; a
+// refused object is counted as lost, and operators are warned.
+func TestLogObjectsWait(t *testing.T) {
+	view := &control.View{Cluster: control.Cluster{ID: "OWNER", Region: "home"}}
+	trail := New(Options{View: func() *control.View { return view }, Now: func() time.Time { return noon }, Log: slog.New(slog.DiscardHandler)})
+	o := download()
+	o.About.Bucket.Logging = &setting.Logging{Bucket: "logs", Key: "GK1", Prefix: "p/", Partitioned: setting.EventTime}
+	var names []string
+	deliver := func(err error) bool {
+		return trail.buckets.deliver(t.Context(), func(_ context.Context, _ *setting.Logging, name string, _ []byte) error {
+			names = append(names, name)
+			return err
+		})
+	}
+	trail.Observe(o)
+	if !deliver(fault.New(fault.Indeterminate, "")) || deliver(nil) || deliver(nil) || len(names) != 2 || names[0] != names[1] || len(trail.Warnings()) != 0 ||
+		!regexp.MustCompile(`^p/000000000000/home/photos/2026/02/06/2026-02-06-00-00-00-[0-9A-F]{16}$`).MatchString(names[0]) {
+		t.Errorf("%q, %v", names, trail.Warnings())
+	}
+	trail.Observe(o)
+	again := deliver(fault.New(fault.Denied, ""))
+	if _, lost := trail.Lost(); again || lost != 1 || len(trail.Warnings()) != 1 || trail.buckets.waiting != 0 {
+		t.Errorf("%d lines lost, %v", lost, trail.Warnings())
+	}
+}
+
+// BenchmarkObserve is what a request costs for usage alone.
+func BenchmarkObserve(b *testing.B) {
+	trail, o := New(Options{Audited: None}), download()
+	for b.Loop() {
+		trail.Observe(o)
+	}
+}

@@ -1,0 +1,225 @@
+package audit
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/klauspost/compress/snappy"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/outbox"
+)
+
+// Log is one of the two audit logs.
+type Log string
+
+// The logs. Stored format.
+const (
+	Changes  Log = "audit-changes"
+	Requests Log = "audit-requests"
+)
+
+// Logs lists both.
+var Logs = []Log{Changes, Requests}
+
+// Bucket is the id under which the log's rows lie.
+func (l Log) Bucket() object.BucketID { return metaapi.LogBucket(string(l)) }
+
+// LogAt returns the log whose rows lie under an id.
+func LogAt(id object.BucketID) (Log, bool) {
+	i := slices.IndexFunc(Logs, func(l Log) bool { return l.Bucket() == id })
+	return Logs[max(i, 0)], i >= 0
+}
+
+func (l Log) row(key string) metaapi.RowKey {
+	return metaapi.RowKey{Table: metaapi.Logs, Bucket: l.Bucket(), Key: key}
+}
+
+// Queue is where the pages wait that a target has yet to take. The key of each waiting entry
+// is that of the page.
+func (l Log) Queue(rows metaapi.Rows, target string) *outbox.Queue {
+	return &outbox.Queue{Rows: rows, Bucket: l.Bucket(), Reader: "audit:" + target}
+}
+
+const (
+	// pageBytes is how large a page grows before the next begins.
+	pageBytes = 256 << 10
+	// pageSpan is how much older than the newest entry of a page the oldest is at most.
+	pageSpan = time.Minute
+	// maxPageBytes bounds a page that is read: pageBytes and the largest entry.
+	maxPageBytes = 4 << 20
+	// timeDigits are the digits of a page's key that hold the time.
+	timeDigits = 16
+)
+
+// Page is entries of one process that are stored together, in one row.
+type Page struct {
+	// Key begins with the time of the newest entry.
+	Key string `json:"key"`
+	// Lines are the entries, each a line of JSON.
+	Lines []byte `json:"lines"`
+}
+
+// head is what listings show of a page. Stored format.
+type head struct {
+	Bytes int64 `json:"bytes"`
+	// For are the targets that were left a note of the page.
+	For []string `json:"for,omitempty"`
+}
+
+func keyAt(t time.Time) string {
+	switch {
+	case t.Year() < 1970:
+		return ""
+	case t.Year() > 2200: // nanoseconds end in 2262
+		return "g"
+	}
+	return fmt.Sprintf("%0*x", timeDigits, t.UnixNano())
+}
+
+func timeOf(key string) time.Time {
+	nanos, _ := strconv.ParseInt(key[:min(len(key), timeDigits)], 16, 64)
+	return time.Unix(0, nanos).UTC()
+}
+
+// store writes a page and then a note for each target. It may be repeated.
+func (l Log) store(ctx context.Context, rows metaapi.Rows, p Page, targets []string) error {
+	body, entries := snappy.Encode(nil, p.Lines), int64(bytes.Count(p.Lines, []byte("\n")))
+	h, err := json.Marshal(head{Bytes: int64(len(body)), For: targets})
+	if err != nil {
+		return err
+	}
+	if _, err := rows.Put(ctx, l.row(p.Key), &metaapi.Value{Head: h, Body: body, Count: entries, Bytes: int64(len(body))}); err != nil {
+		return err
+	}
+	for _, name := range targets {
+		q := l.Queue(rows, name)
+		note, err := outbox.Leave(q.Reader, 0, map[string]time.Time{"time": timeOf(p.Key)})
+		if err != nil {
+			return err
+		}
+		at := metaapi.RowKey{Table: metaapi.OutboxOf(q.Reader), Bucket: q.Bucket, Key: p.Key, Sub: name}
+		if _, err := rows.Put(ctx, at, &metaapi.Value{Head: note.Text, Count: entries, Bytes: int64(len(note.Text))}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Page reads the entries of a page; none if the page has been removed.
+func (l Log) Page(ctx context.Context, rows metaapi.Rows, key string) ([]Entry, error) {
+	row, err := rows.Get(ctx, l.row(key))
+	if err != nil {
+		return nil, err
+	}
+	return entriesOf(row.Value)
+}
+
+func entriesOf(v *metaapi.Value) (all []Entry, err error) {
+	if v == nil {
+		return nil, nil
+	}
+	if n, err := snappy.DecodedLen(v.Body); err != nil || n > maxPageBytes {
+		return nil, fault.New(fault.Corrupt, "a page of the audit log is damaged")
+	}
+	lines, err := snappy.Decode(nil, v.Body)
+	for line := range bytes.Lines(lines) {
+		var e Entry
+		d := json.NewDecoder(bytes.NewReader(line))
+		d.UseNumber() // settings may be larger than a float64 holds
+		err = errors.Join(err, d.Decode(&e))
+		all = append(all, e)
+	}
+	return all, fault.Wrap(fault.Corrupt, err, "a page of the audit log")
+}
+
+const (
+	// pagesAtOnce are read together, and pagesPerRead at most by one call of Read.
+	pagesAtOnce, pagesPerRead = 16, 256
+	// enough is how many entries end a call of Read.
+	enough = 1000
+)
+
+// Read returns the entries that a filter selects, oldest first, from some pages behind the page
+// after. It returns where to go on, empty at the end: there may be no entries before that.
+func (l Log) Read(ctx context.Context, rows metaapi.Rows, f Filter, after string) (found []Entry, next string, err error) {
+	listed, err := rows.Scan(ctx, metaapi.Range{
+		Table: metaapi.Logs, Bucket: l.Bucket(), FromKey: max(after, keyAt(f.Since)), FromExcluded: after != "", Limit: pagesPerRead,
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	var keys []metaapi.RowKey
+	for _, p := range listed.Entries {
+		if !f.Until.IsZero() && timeOf(p.Key).After(f.Until.Add(pageSpan)) {
+			listed.More = false
+			break
+		}
+		keys = append(keys, l.row(p.Key))
+	}
+	for read := 0; read < len(keys) && len(found) < enough; {
+		for _, got := range rows.GetMany(ctx, keys[read:min(read+pagesAtOnce, len(keys))]) {
+			if len(found) >= enough {
+				break
+			}
+			entries, err := entriesOf(got.Value)
+			if err = errors.Join(got.Err, err); err != nil {
+				return nil, "", err
+			}
+			for i := range entries {
+				if f.selects(&entries[i]) {
+					found = append(found, entries[i])
+				}
+			}
+			if next, read = keys[read].Key, read+1; read == len(keys) && !listed.More {
+				next = ""
+			}
+		}
+	}
+	slices.SortStableFunc(found, func(a, b Entry) int { return a.Time.Compare(b.Time) })
+	return found, next, nil
+}
+
+// Prune removes the pages from before a time, and then the oldest until the log has at most so
+// many bytes in each copy. It returns the targets that had not taken all of these pages.
+func (l Log) Prune(ctx context.Context, rows metaapi.Rows, before time.Time, most int64) (missed []string, err error) {
+	size, err := rows.Counters(ctx, metaapi.Logs, l.Bucket())
+	for from := ""; err == nil && size.Count > 0; {
+		var listed metaapi.Page
+		listed, err = rows.Scan(ctx, metaapi.Range{Table: metaapi.Logs, Bucket: l.Bucket(), FromKey: from, FromExcluded: from != "", Limit: pagesPerRead})
+		var pages []metaapi.RowKey
+		notes := map[string][]metaapi.RowKey{}
+		for _, p := range listed.Entries {
+			if p.Key >= keyAt(before) && size.Bytes <= most {
+				break
+			}
+			var h head
+			_ = json.Unmarshal(p.Head, &h) // a page with a damaged head goes too
+			size.Bytes, from, pages = size.Bytes-h.Bytes, p.Key, append(pages, l.row(p.Key))
+			for _, name := range h.For {
+				notes[name] = append(notes[name], metaapi.RowKey{Table: metaapi.OutboxOf(l.Queue(rows, name).Reader), Bucket: l.Bucket(), Key: p.Key, Sub: name})
+			}
+		}
+		for name, keys := range notes { // before the pages, which alone say where notes are
+			n, failed := metaapi.Remove(ctx, rows, keys)
+			if err = errors.Join(err, failed); n > 0 && !slices.Contains(missed, name) {
+				missed = append(missed, name)
+			}
+		}
+		if err == nil {
+			_, err = metaapi.Remove(ctx, rows, pages)
+		}
+		if !listed.More || len(pages) < len(listed.Entries) {
+			break
+		}
+	}
+	return missed, err
+}

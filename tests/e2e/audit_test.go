@@ -1,0 +1,251 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// operate runs a command of the command line against a server.
+func operate(t *testing.T, endpoint string, args ...string) string {
+	t.Helper()
+	return harness.Command(t, []string{"HANGAR_ADMIN_ENDPOINT=" + endpoint, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, harness.Bin(t, "hangar"), args...)
+}
+
+// auditEntries is what hangar audit prints with some flags.
+func auditEntries(t *testing.T, endpoint string, flags ...string) (all []audit.Entry) {
+	t.Helper()
+	for line := range strings.Lines(operate(t, endpoint, append([]string{"audit", "--json"}, flags...)...)) {
+		var e audit.Entry
+		must(t, json.Unmarshal([]byte(line), &e))
+		all = append(all, e)
+	}
+	return all
+}
+
+// awaitThat polls other processes until something is so.
+func awaitThat(t *testing.T, ctx context.Context, what string, so func() bool) {
+	t.Helper()
+	for !so() {
+		select {
+		case <-ctx.Done():
+			t.Fatalf("waited in vain: %s", what)
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+// behindProxy has a client's requests say that a proxy forwards them.
+func behindProxy(o *s3.Options) {
+	o.APIOptions = append(o.APIOptions, smithyhttp.AddHeaderValue("X-Forwarded-For", "198.51.100.1, 192.0.2.7"))
+}
+
+// TestAuditOfChanges: changes by the Admin API and by S3 are in the log when they are answered,
+// with who made them and the settings before and after, and without secrets.
+func TestAuditOfChanges(t *testing.T) {
+	t.Parallel()
+	s := harness.Start(t, "HANGAR_TRUSTED_PROXIES=127.0.0.1")
+	ctx := testContext(t, 3*time.Minute)
+	var token struct{ SecretToken string }
+	s.AdminCall(http.MethodPost, "/v2/CreateAdminToken", map[string]any{"name": "ada", "scope": []string{"*"}}, &token)
+	const secret = "an-imported-secret-of-some-length"
+	s.AdminCall(http.MethodPost, "/v2/ImportKey", map[string]any{"accessKeyId": "GKimported1", "secretAccessKey": secret, "name": "phone"}, nil)
+	var renewed struct{ SecretAccessKey string }
+	s.AdminCall(http.MethodPost, "/v2/RenewKey?id=GKimported1", map[string]any{"keepSeconds": 60}, &renewed)
+	s.AdminCall(http.MethodGet, "/v2/GetKeyInfo?showSecretKey=true&id=GKimported1", nil, nil)
+	operate(t, s.Admin, "bucket", "allow", harness.Bucket, "phone", "--read", "--token", token.SecretToken)
+	for _, status := range []types.BucketVersioningStatus{types.BucketVersioningStatusEnabled, types.BucketVersioningStatusSuspended} {
+		_, err := harness.SDK(s.S3, behindProxy).PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{
+			Bucket: aws.String(harness.Bucket), VersioningConfiguration: &types.VersioningConfiguration{Status: status},
+		})
+		must(t, err)
+	}
+	s.Kill()
+	s.Restart()
+
+	text := operate(t, s.Admin, "audit") + operate(t, s.Admin, "audit", "--json")
+	for _, hidden := range []string{secret, renewed.SecretAccessKey, token.SecretToken, harness.AdminToken, harness.SecretKey} {
+		if strings.Contains(text, hidden) {
+			t.Errorf("the log has the secret %q", hidden)
+		}
+	}
+	for _, want := range []string{
+		`HANGAR_ADMIN_TOKEN from 127.0.0.1 by admin  ImportKey\n(    .*\n)*    key.GKimported1 name: none -> "phone"`, `RenewKey\n(    .*\n)*.* secret: "\(hidden\)" -> "\(hidden\)"`, `GetKeyInfo`,
+		`ada \(\w+\) from 127.0.0.1 by admin  AllowBucketKey ` + harness.Bucket,
+		harness.AccessKey + `\)? from 192.0.2.7 by s3  PutBucketVersioning ` + harness.Bucket + `\n.* versioning: "Enabled" -> "Suspended"`,
+	} {
+		if !regexp.MustCompile(want).MatchString(text) {
+			t.Errorf("the log lacks %s:\n%s", want, text)
+		}
+	}
+	if all := auditEntries(t, s.Admin, "--who", "ada"); len(all) != 1 || len(auditEntries(t, s.Admin, "--bucket", harness.Bucket)) != 3 {
+		t.Errorf("by ada: %+v", all)
+	}
+	if all := auditEntries(t, s.Admin, "--requests"); len(all) > 0 {
+		t.Errorf("requests are recorded although nobody asked for that: %+v", all)
+	}
+}
+
+// TestAuditOfRequests: in a cluster of several processes each request is recorded, with each object
+// of a batch, and a target that was down gets all entries.
+func TestAuditOfRequests(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	heard, down := "", true
+	siem := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+		if down || err != nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		heard += string(body) + "\n"
+	}))
+	defer siem.Close()
+	cluster := harness.StartClusterOf(t, harness.Root(t)+"/bin", []string{
+		"HANGAR_EVENT_TARGETS=siem=" + siem.URL + "#batch=10", "HANGAR_AUDIT_TARGETS=siem", "HANGAR_AUDIT_REQUESTS=all", "HANGAR_TRUSTED_PROXIES=127.0.0.1",
+	}, "--meta", "1", "--blocks", "1", "--gateways", "1", "--replication-factor", "1")
+	ctx, c := testContext(t, 5*time.Minute), harness.SDK(cluster.S3[0], behindProxy)
+	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("made")})
+	must(t, err)
+	must(t, put(ctx, c, "a", []byte("text")))
+	_, err = c.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: aws.String(harness.Bucket), Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: aws.String("a")}, {Key: aws.String("b")}}}})
+	must(t, err)
+	if _, err := get(ctx, c, "a"); code(err) != "NoSuchKey" {
+		t.Fatal(err)
+	}
+	awaitThat(t, ctx, "the failed request in the log", func() bool {
+		return len(auditEntries(t, cluster.Admin, "--requests", "--failed", "--operation", "GetObject")) == 1
+	})
+	all := auditEntries(t, cluster.Admin, "--requests", "--operation", "delete", "--who", "192.0.2.7")
+	if len(all) != 1 || all[0].Key != harness.AccessKey || !slices.Equal(all[0].Objects, []audit.Object{{Key: "a"}, {Key: "b"}}) {
+		t.Errorf("deletions: %+v", all)
+	}
+	if all := auditEntries(t, cluster.Admin, "--bucket", "made"); len(all) != 1 || all[0].Operation != "CreateBucket" || all[0].Address != "192.0.2.7" {
+		t.Errorf("changes: %+v", all)
+	}
+	awaitThat(t, ctx, "the backlog in the status", func() bool {
+		return regexp.MustCompile(`audit-requests +webhook:siem +[1-9].*503`).MatchString(operate(t, cluster.Admin, "events", "status"))
+	})
+	mu.Lock()
+	down = false
+	mu.Unlock()
+	for _, want := range []string{`"log":"audit-changes"`, `"name":"PutObject","bucket":"` + harness.Bucket + `","object":"a"`, `{"objectName":"b"}`, `"error":"NoSuchKey"`} {
+		awaitThat(t, ctx, want+" at the target", func() bool {
+			mu.Lock()
+			defer mu.Unlock()
+			return strings.Contains(heard, want)
+		})
+	}
+}
+
+// TestBucketLoggingAndUsage: log objects go only where their owner may write, and what a server
+// has counted is there after its end.
+func TestBucketLoggingAndUsage(t *testing.T) {
+	t.Parallel()
+	s := harness.Start(t)
+	ctx, c := testContext(t, 3*time.Minute), harness.SDK(s.S3)
+	logTo := func(bucket string) error {
+		status := &types.BucketLoggingStatus{}
+		if bucket != "" {
+			status.LoggingEnabled = &types.LoggingEnabled{TargetBucket: &bucket, TargetPrefix: aws.String("log/")}
+		}
+		_, err := c.PutBucketLogging(ctx, &s3.PutBucketLoggingInput{Bucket: aws.String(harness.Bucket), BucketLoggingStatus: status})
+		return err
+	}
+	operate(t, s.Admin, "bucket", "create", "logs")
+	operate(t, s.Admin, "bucket", "allow", "logs", harness.AccessKey, "--read")
+	for _, bucket := range []string{"logs", "missing"} {
+		if err := logTo(bucket); code(err) != "InvalidTargetBucketForLogging" {
+			t.Errorf("a log in %s: %v", bucket, err)
+		}
+	}
+	operate(t, s.Admin, "bucket", "allow", "logs", harness.AccessKey, "--write")
+	must(t, logTo("logs"))
+	got, err := c.GetBucketLogging(ctx, &s3.GetBucketLoggingInput{Bucket: aws.String(harness.Bucket)})
+	if err != nil || got.LoggingEnabled == nil || *got.LoggingEnabled.TargetBucket != "logs" || *got.LoggingEnabled.TargetPrefix != "log/" {
+		t.Fatalf("%+v, %v", got, err)
+	}
+	must(t, put(ctx, c, "a b", content(1, 1000)))
+	_, err = get(ctx, c, "a b")
+	must(t, err)
+	s.Stop()
+	s.Restart()
+
+	var used adminv2.Usage
+	must(t, json.Unmarshal([]byte(operate(t, s.Admin, "usage", "--json", "--bucket", harness.Bucket)), &used))
+	if r := used.Rows[0]; len(used.Rows) != 1 || r.Bucket != harness.Bucket || r.Requests != 6 || r.Writes != 2 || r.Failed != 2 || r.BytesIn < 1000 || r.BytesOut < 1000 || *r.StoredBytes != 1000 {
+		t.Errorf("usage %+v", used)
+	}
+	if text := operate(t, s.Admin, "usage", "--by", "key,hour", "--key", harness.AccessKey); !strings.Contains(text, "REQUESTS") || strings.Contains(text, "STORED") {
+		t.Error(text)
+	}
+	logs := func() []types.Object {
+		listed, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: aws.String("logs")})
+		must(t, err)
+		return listed.Contents
+	}
+	first := logs()
+	if len(first) == 0 || !regexp.MustCompile(`^log/\d{4}(-\d\d){5}-[0-9A-F]{16}$`).MatchString(*first[0].Key) {
+		t.Fatalf("log objects %+v", first)
+	}
+	var lines []byte
+	for _, o := range first {
+		out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String("logs"), Key: o.Key})
+		must(t, err)
+		some, err := io.ReadAll(out.Body)
+		must(t, err)
+		lines = append(lines, some...)
+	}
+	for _, want := range []string{`REST.PUT.OBJECT a%20b "PUT .*" 200 - - 1000 `, `REST.GET.OBJECT a%20b "GET .*" 200 - 1000 1000 `} {
+		if !regexp.MustCompile(harness.Bucket + ` \[.*\] 127.0.0.1 \S+` + harness.AccessKey + ` \w+ ` + want).Match(lines) {
+			t.Errorf("the log lacks %s:\n%s", want, lines)
+		}
+	}
+	operate(t, s.Admin, "bucket", "deny", "logs", harness.AccessKey, "--write")
+	must(t, put(ctx, c, "later", nil))
+	s.Stop()
+	s.Restart()
+	if len(logs()) != len(first) {
+		t.Error("a log object was written by a key that may not write any more")
+	}
+	must(t, logTo(""))
+}
+
+// TestConsoleOfLogs: the pages of usage, the audit log and events show what the command line does.
+func TestConsoleOfLogs(t *testing.T) {
+	s := harness.Start(t, "HANGAR_EVENT_TARGETS=orders=http://"+harness.FreeAddr(t))
+	ctx, c := testContext(t, 3*time.Minute), harness.SDK(s.S3)
+	p := openConsole(t, s)
+	must(t, notify(ctx, c, queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*")))
+	must(t, put(ctx, c, "a", content(1, 2048)))
+	p.script(`const { post } = await import('/console/lib.js'); await post('CreateKey', { name: 'made here' })`)
+	for hash, text := range map[string]string{"usage": "2.0 KiB", "audit": "PutBucketNotificationConfiguration", "events": "(1 wait)"} {
+		p.script(`location.hash = '#/` + hash + `'`)
+		p.shows(text)
+	}
+	if all := auditEntries(t, s.Admin, "--operation", "CreateKey"); len(all) != 1 || all[0].Via != audit.ViaConsole {
+		t.Errorf("%+v", all)
+	}
+	if said := operate(t, s.Admin, "events", "drop", "orders", harness.Bucket, "a", "--yes"); !strings.Contains(said, "dropped: 1") {
+		t.Error(said)
+	}
+}
