@@ -98,7 +98,7 @@ say 'Started and used'
 inside systemctl enable --quiet --now hangar
 healthy
 inside journalctl --no-pager -o cat -u hangar | grep 'To let them in' || die 'it does not say how to open it'
-[ "$(listens)" = '127.0.0.1:3900 127.0.0.1:3903 127.0.0.1:3904' ] || die "it listens on $(listens)"
+[ "$(listens)" = '127.0.0.1:3900 127.0.0.1:3902 127.0.0.1:3903 127.0.0.1:3904' ] || die "it listens on $(listens)"
 [ "$(inside stat -c %U "/proc/$(inside systemctl show --value -p MainPID hangar)")" = hangar ] || die 'it does not run as its own user'
 client copy "$work/files" hangar:first-bucket/files
 client check --download "$work/files" hangar:first-bucket/files
@@ -130,7 +130,7 @@ inside systemctl start hangar
 healthy
 client check --download "$work/files" hangar:old-bucket/files
 client copy "$work/files" hangar:old-bucket/more
-[ "$(listens)" = '*:3900 *:3903 *:3904' ] || die "it listens on $(listens), not as before"
+[ "$(listens)" = '*:3900 *:3902 *:3903 *:3904' ] || die "it listens on $(listens), not as before"
 inside journalctl --no-pager -o cat -u hangar | grep 'To keep them out' || die 'it does not say how to close it'
 
 say 'Joined to another machine by one line'
@@ -144,7 +144,7 @@ for _ in $(seq 300); do
 	sleep 0.1
 done
 # shellcheck disable=SC2086 # the line is typed as it was printed
-inside $line --package || die 'it does not join'
+inside $line --package --zone attic || die 'it does not join'
 healthy
 inside systemctl is-enabled --quiet hangar || die 'it would not start with the machine'
 [ "$(inside stat -c %U /var/lib/hangar/machine.json)" = hangar ] || die 'its key does not belong to its own user'
@@ -155,7 +155,7 @@ inside systemctl restart hangar
 healthy
 client check --download "$work/files" hangar:joined-bucket/files
 other layout config --copies 1 >/dev/null
-other machine remove "$(inside hostname | tr '[:upper:]' '[:lower:]')" --yes >"$work/said" 2>&1 || { cat "$work/said"; die 'it is not taken out'; }
+other machine remove attic --yes >"$work/said" 2>&1 || { cat "$work/said"; die 'it is not taken out'; }
 for _ in $(seq 300); do
 	inside systemctl is-failed --quiet hangar && break
 	sleep 0.1
