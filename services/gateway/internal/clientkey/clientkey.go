@@ -172,6 +172,19 @@ func (k *Key) Open(sealed []byte, at Place) ([]byte, error) {
 	if k == nil {
 		return sealed, nil
 	}
+	return k.open(sealed, sealed, at)
+}
+
+// OpenCopy is Open that leaves sealed as it is.
+func (k *Key) OpenCopy(sealed []byte, at Place) ([]byte, error) {
+	if k == nil {
+		return sealed, nil
+	}
+	// With a byte more than the content has, the read comes to its end.
+	return k.open(make([]byte, max(len(sealed)-headerBytes-tagBytes, 0)+1), sealed, at)
+}
+
+func (k *Key) open(into, sealed []byte, at Place) ([]byte, error) {
 	cipher, err := k.fitting(max(len(sealed), headerBytes+tagBytes))
 	if err != nil {
 		return nil, err
@@ -181,9 +194,9 @@ func (k *Key) Open(sealed []byte, at Place) ([]byte, error) {
 		return nil, err
 	}
 	// A segment is read to its end before its content is written over it.
-	n, err := io.ReadFull(r, sealed)
+	n, err := io.ReadFull(r, into)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return sealed[:n], nil
+		return into[:n], nil
 	}
 	return nil, errors.Join(errors.New("damaged"), err)
 }

@@ -46,7 +46,7 @@ func (c *content) inline(data []byte, at clientkey.Place) ([]byte, error) {
 	if c.Key == nil {
 		return data, nil
 	}
-	plain, err := c.Open(bytes.Clone(data), at) // the row is not ours
+	plain, err := c.OpenCopy(data, at) // the row is not ours
 	if err != nil {
 		return nil, errDecrypt(err)
 	}

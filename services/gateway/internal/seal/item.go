@@ -1,7 +1,6 @@
 package seal
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 
@@ -27,5 +26,5 @@ func (r *Ring) CloseItem(row metaapi.RowKey, head, values []byte) ([]byte, error
 
 // OpenItem returns the values that CloseItem was given. Errors: ErrNoKey; Corrupt.
 func (r *Ring) OpenItem(row metaapi.RowKey, head, sealed []byte) ([]byte, error) {
-	return r.open(bytes.Clone(sealed), itemPlace(row, head), row.Sub) // the row is not ours
+	return r.open(sealed, itemPlace(row, head), row.Sub)
 }

@@ -11,7 +11,10 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"hash/maphash"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
@@ -25,6 +28,20 @@ import (
 type Ring struct {
 	keys    func() *sealkey.Ring
 	masters sync.Map // record.SealID → *master
+	// opened are the seals that were opened last. To open one costs a tenth of a small read.
+	opened [remembered]atomic.Pointer[openedSeal]
+}
+
+// How many seals are remembered, and up to which size.
+const remembered, rememberedBytes = 4096, 1 << 10
+
+var seed = maphash.MakeSeed()
+
+type openedSeal struct {
+	of     Name
+	sealed string
+	key    *clientkey.Key
+	words  []byte
 }
 
 // master is a master key.
@@ -147,7 +164,7 @@ func (r *Ring) choose(keyName string) (sealkey.ID, error) {
 	return r.Keys().Root()
 }
 
-// open undoes seal, in place. what is for errors.
+// open undoes seal. what is for errors.
 func (r *Ring) open(sealed []byte, at clientkey.Place, what string) ([]byte, error) {
 	if len(sealed) < len(record.SealID{}) {
 		return nil, fault.Wrap(fault.Corrupt, errWhole, "seal of %q", what)
@@ -156,7 +173,7 @@ func (r *Ring) open(sealed []byte, at clientkey.Place, what string) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	b, err := master.Open(sealed[len(record.SealID{}):], at)
+	b, err := master.OpenCopy(sealed[len(record.SealID{}):], at)
 	if err != nil {
 		return nil, fault.Wrap(fault.Corrupt, fmt.Errorf("%w: %w", errWhole, err), "seal of %q", what)
 	}
@@ -170,8 +187,23 @@ func (r *Ring) Close(of Name, keyName string, k *clientkey.Key, words []byte) (s
 	return string(b), err
 }
 
-// Open returns what Close was given. Errors: ErrNoKey; Corrupt.
+// Open returns what Close was given; words must not be changed. Errors: ErrNoKey; Corrupt.
 func (r *Ring) Open(of Name, sealed string) (k *clientkey.Key, words []byte, err error) {
+	if r == nil || len(sealed) > rememberedBytes {
+		return r.openSeal(of, sealed)
+	}
+	slot := &r.opened[maphash.String(seed, sealed)%remembered]
+	if o := slot.Load(); o != nil && o.of == of && o.sealed == sealed {
+		return o.key, o.words, nil
+	}
+	if k, words, err = r.openSeal(of, sealed); err == nil {
+		of.Key = strings.Clone(of.Key) // it may lie in the buffer of a request
+		slot.Store(&openedSeal{of, strings.Clone(sealed), k, words})
+	}
+	return k, words, err
+}
+
+func (r *Ring) openSeal(of Name, sealed string) (k *clientkey.Key, words []byte, err error) {
 	b, err := r.open([]byte(sealed), of.place(), of.Key)
 	if err != nil {
 		return nil, nil, err

@@ -1,0 +1,125 @@
+package consistency
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/tests/consistency/nemesis"
+	"hangar.example/hangar.git/tests/consistency/plan"
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/fleet"
+)
+
+// keyFile is a file without a root key yet, and the settings by which gateways and admin
+// processes read the file.
+func keyFile(t *testing.T) (file string, env map[string][]string) {
+	file = filepath.Join(t.TempDir(), "seal.key")
+	if err := os.WriteFile(file, []byte("# no key yet\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	setting := []string{"HANGAR_SEAL_KEY_FILE=" + file}
+	return file, map[string][]string{fleet.Admin: setting, fleet.Gateway: setting}
+}
+
+func addRootKey(t *testing.T, file string) {
+	harness.Command(t, os.Environ(), harness.Bin(t, "hangar"), "seal", "key", "new", file)
+}
+
+func endure(t *testing.T, r Run, length time.Duration) {
+	t.Helper()
+	r.Evidence, r.Say, r.Versioned = evidence(t, r.Plan.Seed), t.Logf, r.Plan.Seed%2 == 1
+	ctx, cancel := context.WithTimeout(t.Context(), length+5*time.Minute)
+	defer cancel()
+	rep, err := r.Do(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%s", rep.Text)
+	if !rep.OK() || rep.Trouble != nil {
+		t.Errorf("seed %d: the cluster broke its promise: %v", r.Plan.Seed, rep.Trouble)
+	}
+}
+
+// TestSealedUnderFaults is TestFaults in a cluster that seals from its birth.
+func TestSealedUnderFaults(t *testing.T) {
+	file, env := keyFile(t)
+	addRootKey(t, file)
+	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Env: env})
+	if err != nil {
+		t.Fatal(err)
+	}
+	endure(t, Run{Cluster: c, Plan: plan.New(seed(t), length(t, shortRun), nemesis.Kinds(c, true)), Load: Usual}, length(t, shortRun))
+}
+
+// TestOldDataIsSealedUnderFaults: a cluster gets its root key while clients use it, and processes
+// are killed while the old data is sealed.
+func TestOldDataIsSealedUnderFaults(t *testing.T) {
+	file, env := keyFile(t)
+	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Env: env, Brokers: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, admin := seed(t), ""
+	for _, m := range c.Members() {
+		if m.Service == fleet.Admin {
+			admin = m.API
+		}
+	}
+	restart := func(ctx context.Context, names ...string) error {
+		for _, do := range []func(string) error{c.Kill, c.Start, func(name string) error { return c.AwaitHealthy(ctx, name) }} {
+			for _, name := range names {
+				if err := do(name); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	script := func(ctx context.Context, n *nemesis.Nemesis) error {
+		rng := rand.New(rand.NewPCG(s, 33))
+		time.Sleep(8 * time.Second) // the clients store in plain
+		addRootKey(t, file)
+		if err := restart(ctx, append(n.Named(fleet.Gateway), "admin-1")...); err != nil {
+			return err
+		}
+		for _, victim := range []string{"gateway-1", "admin-1", "meta-2", "gateway-2", "blocks-3"} {
+			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second)))) // the moment is what is drawn
+			n.Say("%s is killed", victim)
+			if err := restart(ctx, victim); err != nil {
+				return err
+			}
+		}
+		return awaitSealed(ctx, admin, n)
+	}
+	load := Load{Registers: 4, Readers: 1, Keys: 3, Writers: 2, Listers: 1, Objects: 3, Items: 2, Think: 30 * time.Millisecond}
+	endure(t, Run{Cluster: c, Plan: plan.Plan{Seed: s}, Load: load, Script: script}, time.Minute)
+}
+
+// awaitSealed waits until the secrets are sealed and a round through the old data has ended. A
+// round may leave uploads that the faults cut short.
+func awaitSealed(ctx context.Context, admin string, n *nemesis.Nemesis) error {
+	for ; ; time.Sleep(200 * time.Millisecond) { // polls another process
+		var status struct {
+			SecretsSealed bool
+			OldData       struct {
+				Finished, Waiting bool
+				Sealed, Left      int
+				Problem           string
+			}
+		}
+		err := harness.AdminCall(admin, http.MethodGet, "/v2/GetSealStatus", nil, &status)
+		if err == nil && status.SecretsSealed && (status.OldData.Finished || status.OldData.Waiting) {
+			n.Say("old data: %+v", status.OldData)
+			return nil
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("not sealed: %+v, %w", status, err)
+		}
+	}
+}
