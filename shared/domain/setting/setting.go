@@ -40,7 +40,7 @@ type Settings struct {
 }
 
 // kinds are all settings there are. One that needs another comes after it.
-var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications, logging}
+var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, objectLock, tags, publicAccessBlock, bucketPolicy, ownership, acl, location, encryption, staleReads, notifications, logging, replication}
 
 // What S3 calls that which is wrong. They are wrapped in a *fault.Error of kind
 // Invalid; test with errors.Is. Without any it is an invalid request.

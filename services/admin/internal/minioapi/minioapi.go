@@ -67,6 +67,10 @@ var operations = map[string]operation{
 
 	"PUT set-bucket-quota": setQuota,
 	"GET get-bucket-quota": getQuota,
+
+	"PUT set-remote-target":       setRemoteTarget,
+	"GET list-remote-targets":     listRemoteTargets,
+	"DELETE remove-remote-target": removeRemoteTarget,
 }
 
 // Manage implements adminapi.Management.

@@ -315,7 +315,7 @@ func (o *Ops) set(ctx context.Context, id object.BucketID, settings []setting.Ch
 	if err := o.guard(ctx, id, change); err != nil {
 		return Receipt{}, err
 	}
-	_, rev, err := o.store.UpdateBucket(ctx, id, func(b *control.Bucket) error {
+	_, receipt, err := o.updateRoutes(ctx, id, func(b *control.Bucket) error {
 		if err := change(b); err != nil {
 			return err
 		}
@@ -324,7 +324,7 @@ func (o *Ops) set(ctx context.Context, id object.BucketID, settings []setting.Ch
 		}
 		return nil
 	})
-	return o.done(ctx, rev, err)
+	return receipt, err
 }
 
 // guard prepares a bucket for a change that gives it versions. Gateways write objects of

@@ -111,6 +111,7 @@ var changing = map[string][2]string{
 	"ownership":         {"s3:PutBucketOwnershipControls", "s3:PutBucketOwnershipControls"},
 	"policy":            {"s3:PutBucketPolicy", "s3:DeleteBucketPolicy"},
 	"publicAccessBlock": {"s3:PutBucketPublicAccessBlock", "s3:PutBucketPublicAccessBlock"},
+	"replication":       {"s3:PutReplicationConfiguration", "s3:PutReplicationConfiguration"},
 	"tags":              {"s3:PutBucketTagging", "s3:PutBucketTagging"},
 	"versioning":        {"s3:PutBucketVersioning", "s3:PutBucketVersioning"},
 	"website":           {"s3:PutBucketWebsite", "s3:DeleteBucketWebsite"},

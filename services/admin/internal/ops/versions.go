@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -141,11 +142,13 @@ func (o *Ops) RestoreObjects(ctx context.Context, bucket object.BucketID, keys [
 
 func (o *Ops) restoreObject(ctx context.Context, at versions.Location) (bool, error) {
 	var rules setting.Notifications
-	if b := o.View().Bucket(at.Bucket); b != nil {
+	b := o.View().Bucket(at.Bucket)
+	if b != nil {
 		rules = b.Notifications
 	}
 	teller := events.Tell(events.On(ctx, &events.Occasion{Restored: true}), nil, rules, at, o.now)
-	out, err := o.versions().Update(teller.Context(ctx), at, teller.Deciding(func(c *versions.Change) error {
+	copies := replication.Tell(ctx, nil, b.RemotesOf(at.Key), at, o.now)
+	out, err := o.versions().Update(copies.Context(teller.Context(ctx)), at, copies.Deciding(teller.Deciding(func(c *versions.Change) error {
 		if c.Latest() == nil || !c.Latest().Marker {
 			return errNotDeleted
 		}
@@ -158,7 +161,7 @@ func (o *Ops) restoreObject(ctx context.Context, at versions.Location) (bool, er
 			return errNotDeleted // there is nothing but markers
 		}
 		return nil
-	}))
+	})))
 	if errors.Is(err, errNotDeleted) {
 		return false, nil
 	}

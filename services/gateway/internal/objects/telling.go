@@ -7,8 +7,11 @@ import (
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 // telling has a write of an object leave notes for who is to hear of it. Its teller is nil
@@ -18,6 +21,8 @@ type telling struct {
 	s     *Service
 	at    Location
 	rules setting.Notifications
+	// copies leaves the notes for the stores to which the object is replicated.
+	copies replication.Teller
 }
 
 // Watchers are those who look on while objects are changed.
@@ -28,8 +33,9 @@ type Watchers interface {
 	Tell(context.Context, object.BucketID, []outbox.Entry)
 }
 
-func (s *Service) tell(ctx context.Context, at Location) telling {
-	t := telling{s: s, at: at}
+func (s *Service) tell(ctx context.Context, at Location) *telling {
+	t := &telling{s: s, at: at}
+	t.copies = replication.Tell(ctx, &s.meter, t.remotes(), at.object(), s.cfg.Now)
 	if s.cfg.Notifications != nil {
 		t.rules = s.cfg.Notifications(at.Bucket)
 		t.Teller = events.Tell(ctx, &s.meter, t.rules, at.object(), s.cfg.Now)
@@ -37,13 +43,43 @@ func (s *Service) tell(ctx context.Context, at Location) telling {
 	return t
 }
 
+// remotes are the ids of the stores to which the object is replicated at present.
+func (t *telling) remotes() []string {
+	if t.s.cfg.Remotes == nil {
+		return nil
+	}
+	return t.s.cfg.Remotes.Of(t.at.Bucket, t.at.Key)
+}
+
+// Context returns a context for the write of the object's row.
+func (t *telling) Context(ctx context.Context) context.Context {
+	return t.copies.Context(t.Teller.Context(ctx))
+}
+
+// Replaces notes that a value takes the place of the whole row; nil deletes the row.
+func (t *telling) Replaces(value *metaapi.Value) error {
+	t.copies.Replaces(value)
+	return t.Teller.Replaces(value)
+}
+
+// Deciding returns a function that calls decide and notes what decide did.
+func (t *telling) Deciding(decide func(*versions.Change) error) func(*versions.Change) error {
+	return t.copies.Deciding(t.Teller.Deciding(decide))
+}
+
 // ended is called when the write has taken effect under a tag, and before it is acknowledged.
 // Somebody may have asked to hear of changes since it began. If that was complete before the
 // metadata nodes took the write, they had this process learn of it first: see
 // metaapi.Admission. So whoever finds no other rules now has missed nobody. again notes once
 // more what was done.
-func (t telling) ended(ctx context.Context, tag register.Tag, again func(*events.Teller) error) error {
+func (t *telling) ended(ctx context.Context, tag register.Tag, again func(*events.Teller) error) error {
 	t.show(ctx, tag, again)
+	if remotes := t.remotes(); len(remotes) > 0 {
+		if err := t.copies.Late(ctx, t.s.rows, remotes, tag); err != nil {
+			return err
+		}
+		t.s.cfg.Remotes.Wake(t.at.Bucket)
+	}
 	if t.s.cfg.Notifications == nil {
 		return nil
 	}
@@ -65,7 +101,7 @@ func (t telling) ended(ctx context.Context, tag register.Tag, again func(*events
 }
 
 // show tells who watches the bucket what was done.
-func (t telling) show(ctx context.Context, tag register.Tag, again func(*events.Teller) error) {
+func (t *telling) show(ctx context.Context, tag register.Tag, again func(*events.Teller) error) {
 	w := t.s.cfg.Watchers
 	if w == nil || !w.Wanted(t.at.Bucket) {
 		return

@@ -26,6 +26,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
@@ -337,12 +338,14 @@ var errChanged = fault.New(fault.Precondition, "the object has changed")
 func (e *Expirer) change(ctx context.Context, b *control.Bucket, row *table.LiveRow, how func(*versions.Change) error) error {
 	at := versions.Location{Bucket: row.Key.Bucket, Key: row.Key.Key}
 	teller := events.Tell(events.On(ctx, &events.Occasion{Expired: true}), e.Meter, b.Notifications, at, e.Versions.Now)
-	out, err := e.Versions.Update(teller.Context(ctx), at, teller.Deciding(func(c *versions.Change) error {
+	copies := replication.Tell(ctx, e.Meter, b.RemotesOf(at.Key), at, e.Versions.Now)
+	copies.KeepsRemoved = true // each store has its own lifecycle rules
+	out, err := e.Versions.Update(copies.Context(teller.Context(ctx)), at, copies.Deciding(teller.Deciding(func(c *versions.Change) error {
 		if c.Row.Value == nil || !bytes.Equal(c.Row.Value.Head, row.Head) {
 			return errChanged
 		}
 		return how(c)
-	}))
+	})))
 	switch {
 	case errors.Is(err, versions.ErrLocked):
 		e.Locked.Add(1)

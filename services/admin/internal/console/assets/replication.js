@@ -1,0 +1,71 @@
+// Replication of a bucket: its targets, how far each is behind, and what cannot be copied.
+import { el, fill, get, post, bytes, count, ago, span, plural, form, confirm, attempt, table, named } from './lib.js';
+import { may } from './app.js';
+
+const refreshMs = 3000;
+const tones = { blocked: 'tag bad', incomplete: 'tag warn', off: 'tag warn' };
+const keeps = {
+  replicas: 'keeps every version, under the same id', history: 'keeps versions, under ids of its own',
+  latest: 'keeps no versions: what is overwritten here is overwritten there',
+};
+
+const behind = (s) => !s.waiting ? '–' : `${s.estimated ? 'about ' : ''}${plural(s.waiting, 'change')}, ${bytes(s.behindBytes)}, ${s.behindSeconds < 60 ? 'less than a minute' : span(s.behindSeconds)}`;
+
+// details are the sentences about one target.
+function details(s) {
+  const c = s.comparing;
+  return el('div', {},
+    s.mode && el('p', { class: 'dim small' }, named(s.target.name), ` ${keeps[s.mode]}.`, s.mutual && ' The target replicates back.', s.target.opened && ' Encrypted objects are opened for the target.'),
+    s.problem && el('p', { class: 'warn' }, 'Nothing gets through to ', named(s.target.name), ` (first seen ${ago(s.problemSince)}): ${s.problem}`),
+    c && s.state !== 'off' && el('p', {}, `${s.compared ? 'Comparing' : 'First copy'}: ${plural(c.versions, 'version')} done, at most ${bytes(s.uncomparedBytes)} to go.`),
+    s.refused > 0 && el('p', { class: 'warn' }, `${plural(s.refused, 'change')} cannot be copied to `, named(s.target.name), '.'),
+    s.refused > 0 && table([['Object', 'name'], ['Why', 'name']], s.refusals.slice(0, 10).map((r) => [r.key, r.reason])));
+}
+
+async function add(bucketId) {
+  const v = await form('Replicate to another store', [
+    ['url', 'Bucket of the other store', { required: true, placeholder: 'https://s3.example.org/photos', spellcheck: 'false' }, 'The bucket has to exist. With versioning on both sides, old versions are copied too.'],
+    ['key', 'Access key of the other store', { required: true, spellcheck: 'false', autocomplete: 'off' }],
+    ['secret', 'Secret key', { required: true, type: 'password', autocomplete: 'off' }],
+    ['prefix', 'Only keys that begin with', { spellcheck: 'false' }, 'Empty for the whole bucket.'],
+    ['mbit', 'Limit in Mbit/s', { type: 'number', min: 0.1, step: 'any' }, 'Empty for no limit.'],
+    ['deletes', 'Delete for good at the target what is deleted for good here', { type: 'checkbox' }, 'Otherwise the target keeps every version.'],
+  ], 'Replicate');
+  if (!v) return;
+  const limit = v.mbit ? { send: { bitsPerSecond: Math.round(v.mbit * 1e6) } } : undefined;
+  const body = { url: v.url.trim(), accessKeyId: v.key.trim(), secretAccessKey: v.secret, limit, rule: { prefix: v.prefix, deleteMarkers: true, deletes: v.deletes } };
+  await attempt(() => post('SetReplicationTarget', body, { bucketId }), 'Replication has begun.');
+}
+
+async function remove(bucketId, t) {
+  if (await confirm('End the replication?', [['Changes are no longer copied to ', named(t.url), '.'], 'The copies there stay.'], 'End', true)) {
+    await attempt(() => post('RemoveReplicationTarget', { name: t.name }, { bucketId }), ['Replication to ', named(t.name), ' ended.']);
+  }
+}
+
+// replication is the card of a bucket's page. The card follows its targets while it is shown.
+export function replication(bucketId) {
+  if (!may('GetReplicationStatus')) return undefined;
+  const title = el('h2', {}, 'Replication');
+  const card = el('section', { class: 'card' }, title);
+  let timer, shown;
+  const button = (text, label, act) => el('button', { class: 'plain', 'aria-label': label, onclick: async () => { await act(); draw(); } }, text);
+  const row = ({ target: t, ...s }) => [t.url, el('span', { class: tones[s.state] || 'tag' }, s.state), behind(s), count(s.copiedVersions), ago(s.compared?.ended), [
+    may('CompareReplicationTarget') && button('Compare', 'Compare ' + t.name, () => attempt(() => post('CompareReplicationTarget', { name: t.name }, { bucketId }), 'The comparison has begun.')),
+    may('RemoveReplicationTarget') && button('End', 'End replication to ' + t.name, () => remove(bucketId, t))]];
+  async function draw() {
+    clearTimeout(timer);
+    const { targets, failure } = await get('GetReplicationStatus', { bucketId }).catch((e) => ({ failure: e.message }));
+    const now = JSON.stringify(targets ?? failure);
+    if (now !== shown) {
+      fill(card, title, failure ? el('p', { class: 'warn' }, failure) : [
+        table([['Target', 'name'], ['State'], ['Behind'], ['Versions copied'], ['Compared'], ['']], targets.map(row), 'The bucket is not copied to another store.'), targets.map(details),
+        may('SetReplicationTarget') && el('div', { class: 'row' }, el('button', { onclick: async () => { await add(bucketId); draw(); } }, 'Replicate to another store'))]);
+    }
+    shown = now;
+    clearTimeout(timer);
+    if (targets?.length !== 0) timer = setTimeout(() => card.isConnected && draw(), refreshMs);
+  }
+  draw();
+  return card;
+}

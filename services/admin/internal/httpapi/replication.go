@@ -1,0 +1,109 @@
+package httpapi
+
+import (
+	"hangar.example/hangar.git/services/admin/internal/openapi"
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/setting"
+)
+
+const tagReplication = "Replication"
+
+func replicationOperations() []operation {
+	onlyBucket := openapi.Parameter{Name: "bucketId", Summary: "Only the targets of the bucket with this exact id."}
+	return []operation{
+		newest(read("ListReplicationTargets", tagReplication, "The buckets of other stores to which buckets are copied. An extension.", listReplicationTargets, onlyBucket)),
+		newest(read("GetReplicationStatus", tagReplication, "How far each target is behind, and what cannot be copied. An extension.", getReplicationStatus, onlyBucket)),
+		write("SetReplicationTarget", tagReplication, "Tries a bucket of another store and has a bucket copied there, or changes key, limit or rule of a target. An extension.", setReplicationTarget, inBucket),
+		write("CompareReplicationTarget", tagReplication, "Begins to compare a target with its bucket, and to send what the target lacks. An extension.", compareReplicationTarget, inBucket),
+		write("RemoveReplicationTarget", tagReplication, "Removes a target and its rules. The copies stay. An extension.", removeReplicationTarget, inBucket),
+	}
+}
+
+// eachRemote visits the targets of the bucket that a call names, or of all buckets.
+func eachRemote(c call, visit func(*control.View, *control.Bucket, *control.Remote) error) error {
+	v := c.s.ops.View()
+	var buckets []*control.Bucket
+	if text := c.Query("bucketId"); text == "" {
+		buckets = v.Replicated()
+	} else if id, err := parseBucket(text); err != nil {
+		return err
+	} else if buckets = []*control.Bucket{v.Bucket(id)}; buckets[0] == nil {
+		return control.NoSuchBucket(text)
+	}
+	for _, b := range buckets {
+		for i := range b.Remotes {
+			if err := visit(v, b, &b.Remotes[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func listReplicationTargets(c call) (adminv2.ReplicationTargets, error) {
+	out := adminv2.ReplicationTargets{Targets: []adminv2.ReplicationTarget{}}
+	err := eachRemote(c, func(v *control.View, b *control.Bucket, r *control.Remote) error {
+		out.Targets = append(out.Targets, wire.DescribeRemote(v, b, r))
+		return nil
+	})
+	return out, err
+}
+
+func getReplicationStatus(c call) (adminv2.ReplicationStatuses, error) {
+	out := adminv2.ReplicationStatuses{Targets: []adminv2.ReplicationStatus{}}
+	err := eachRemote(c, func(v *control.View, b *control.Bucket, r *control.Remote) error {
+		s, err := c.s.ops.RemoteStatus(c.ctx, b, r)
+		out.Targets = append(out.Targets, wire.DescribeReplication(v, b, r, &s, c.s.ops.Now()))
+		return err
+	})
+	return out, err
+}
+
+func setReplicationTarget(c call, in adminv2.ReplicationTargetChange) (none adminv2.ReplicationTargetSet, _ error) {
+	id, err := parseBucket(c.Query("bucketId"))
+	if err != nil {
+		return none, err
+	}
+	if in.URL == "" && in.Name == "" {
+		return none, invalid("give the url of a target, or the name of a target that exists")
+	}
+	change := ops.RemoteChange{
+		URL: in.URL, Name: in.Name, Region: in.Region, KeyID: in.AccessKeyID, Secret: in.SecretAccessKey, Authority: in.Authority, Limit: in.Limit,
+	}
+	if r := in.Rule; r != nil {
+		change.Rule = &setting.ReplicationRule{Prefix: r.Prefix, Tags: r.Tags, OnlyNew: r.OnlyNew, Markers: r.Markers, Deletes: r.Deletes, StorageClass: r.StorageClass}
+	}
+	set, err := c.s.ops.SetRemote(c.ctx, id, change)
+	if err != nil {
+		return none, err
+	}
+	c.applied(set.Receipt)
+	return adminv2.ReplicationTargetSet{Target: wire.DescribeRemote(c.s.ops.View(), set.Bucket, set.Remote), Mode: string(set.Mode)}, nil
+}
+
+func compareReplicationTarget(c call, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
+	id, err := parseBucket(c.Query("bucketId"))
+	if err != nil {
+		return done, err
+	}
+	receipt, err := c.s.ops.CompareRemote(c.ctx, id, in.Name)
+	if err == nil {
+		c.applied(receipt)
+	}
+	return done, err
+}
+
+func removeReplicationTarget(c call, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
+	id, err := parseBucket(c.Query("bucketId"))
+	if err != nil {
+		return done, err
+	}
+	receipt, err := c.s.ops.RemoveRemote(c.ctx, id, in.Name, true)
+	if err == nil {
+		c.applied(receipt)
+	}
+	return done, err
+}

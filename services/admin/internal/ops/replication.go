@@ -1,0 +1,301 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// RemoteChange sets a target of replication up, or changes the target with the same URL or name.
+// Of that target, what is empty here stays.
+type RemoteChange struct {
+	URL, Name, Region        string
+	KeyID, Secret, Authority string
+	Limit                    *allowance.Line
+	// Rule is added, in place of a rule with the same prefix and tags. Its id and destination are
+	// given here.
+	Rule *setting.ReplicationRule
+}
+
+// RemoteSet is a target as it was set up.
+type RemoteSet struct {
+	Receipt
+	Bucket *control.Bucket
+	Remote *control.Remote
+	// Mode is empty if the target was not asked.
+	Mode replication.Mode
+}
+
+// SetRemote sets a target up or changes it. A new address or key is tried first. Errors: Invalid,
+// also if the target cannot be used; NotFound.
+func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, in RemoteChange) (set RemoteSet, err error) {
+	if err := o.Require(ctx, feature.Replicas, "Replication of a bucket"); err != nil {
+		return set, err
+	}
+	b, _, err := o.store.Bucket(ctx, id)
+	if err != nil {
+		return set, err
+	}
+	r, err := o.putRemote(b, &in)
+	if err != nil {
+		return set, err
+	}
+	if in.Secret != "" || in.Region != "" || in.Authority != "" {
+		if set.Mode, err = o.try(ctx, b, r, &in); err != nil {
+			return set, err
+		}
+	}
+	set.Bucket, set.Receipt, err = o.updateRoutes(ctx, id, func(b *control.Bucket) (err error) {
+		r, err = o.putRemote(b, &in)
+		return err
+	})
+	if err == nil {
+		set.Remote = set.Bucket.Remote(r.ID)
+	}
+	return set, err
+}
+
+var (
+	remoteName   = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._:-]{0,99}$`)
+	remoteBucket = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{1,127}$`)
+	remoteRegion = regexp.MustCompile(`^[a-zA-Z0-9_-]{0,64}$`)
+)
+
+// Limits of what a bucket's record keeps of a target.
+const maxRemoteURL, maxRemoteKey, maxAuthority = 400, 256, 16 << 10
+
+// putRemote makes the change in a bucket's record, and returns the remote there.
+func (o *Ops) putRemote(b *control.Bucket, in *RemoteChange) (*control.Remote, error) {
+	r, err := o.findOrAddRemote(b, in)
+	switch {
+	case err != nil:
+		return nil, err
+	case (in.KeyID == "") != (in.Secret == "") || in.Secret == "" && r.Secret == "":
+		return nil, fault.New(fault.Invalid, "give an access key of the other store, and its secret")
+	case len(in.KeyID) > maxRemoteKey || len(in.Secret) > maxRemoteKey || len(in.Authority) > maxAuthority:
+		return nil, fault.New(fault.Invalid, "a key and its secret have at most %d bytes each, certificates %d KiB", maxRemoteKey, maxAuthority>>10)
+	case !remoteRegion.MatchString(in.Region):
+		return nil, fault.New(fault.Invalid, "%.100q is no name of a region", in.Region)
+	}
+	r.Region, r.Authority = cmp.Or(in.Region, r.Region), cmp.Or(in.Authority, r.Authority)
+	r.KeyID, r.Secret = cmp.Or(in.KeyID, r.KeyID), cmp.Or(in.Secret, r.Secret)
+	if in.Limit != nil {
+		r.Limit = allowance.Line{TimeZone: in.Limit.TimeZone, Send: in.Limit.Send}
+		if err := r.Limit.Validate(); err != nil {
+			return nil, err
+		}
+	}
+	if in.Rule == nil {
+		return r, nil
+	}
+	return r, putRule(b, r, *in.Rule)
+}
+
+func (o *Ops) findOrAddRemote(b *control.Bucket, in *RemoteChange) (*control.Remote, error) {
+	if in.URL == "" {
+		return findRemote(b, in.Name)
+	}
+	u, err := url.Parse(in.URL)
+	if err != nil || len(in.URL) > maxRemoteURL || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
+		u.RawQuery != "" || u.Fragment != "" || !remoteBucket.MatchString(strings.Trim(u.Path, "/")) {
+		return nil, fault.New(fault.Invalid, "a target is written like https://s3.example.org/bucket, without a key in it")
+	}
+	r := control.Remote{Name: in.Name, Created: o.now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
+	var ids []string
+	for i := range b.Remotes {
+		if have := &b.Remotes[i]; have.URL() == r.URL() {
+			if in.Name != "" && in.Name != have.Name {
+				return nil, fault.New(fault.Invalid, "the bucket has this target already, under the name %s", have.Name)
+			}
+			return have, nil
+		}
+		ids = append(ids, b.Remotes[i].ID)
+	}
+	if host := strings.TrimLeft(u.Hostname(), ":"); r.Name == "" {
+		r.Name = host
+		for n := 2; b.Remote(r.Name) != nil; n++ {
+			r.Name = host + "-" + strconv.Itoa(n)
+		}
+	}
+	switch {
+	case !remoteName.MatchString(r.Name):
+		return nil, fault.New(fault.Invalid, "the name of a target has up to 100 letters, digits, dots and hyphens")
+	case b.Remote(r.Name) != nil:
+		return nil, fault.New(fault.Invalid, "the bucket has a target %s at another address: remove that target first, or choose another name", r.Name)
+	case len(b.Remotes) >= control.MaxRemotes:
+		return nil, fault.New(fault.Invalid, "a bucket has at most %d targets", control.MaxRemotes)
+	}
+	r.ID = replication.NewID(ids)
+	b.Remotes = append(b.Remotes, r)
+	return &b.Remotes[len(b.Remotes)-1], nil
+}
+
+// findRemote returns the remote of a bucket with a name or an id. Errors: NotFound.
+func findRemote(b *control.Bucket, name string) (*control.Remote, error) {
+	if r := b.Remote(name); r != nil {
+		return r, nil
+	}
+	return nil, fault.New(fault.NotFound, "the bucket has no target %.100q: see hangar replicate list", name)
+}
+
+// putRule adds a rule for a remote, above all others or in place of the rule with the same filter.
+func putRule(b *control.Bucket, r *control.Remote, rule setting.ReplicationRule) error {
+	rules := slices.Clone(b.Replication)
+	rule.Destination = r.ARN()
+	same := slices.IndexFunc(rules, func(have setting.ReplicationRule) bool {
+		return b.Destination(have.Destination) == r && have.Prefix == rule.Prefix && slices.Equal(have.Tags, rule.Tags)
+	})
+	if same >= 0 {
+		rule.ID, rule.Priority = rules[same].ID, rules[same].Priority
+		rules[same] = rule
+	} else {
+		rule.ID = r.Name
+		for n := 2; slices.ContainsFunc(rules, func(have setting.ReplicationRule) bool { return have.ID == rule.ID }); n++ {
+			rule.ID = r.Name + "-" + strconv.Itoa(n)
+		}
+		for _, have := range rules {
+			rule.Priority = max(rule.Priority, have.Priority+1)
+		}
+		rules = append(rules, rule)
+	}
+	change, err := setting.Of("replication", rules)
+	if err != nil {
+		return err
+	}
+	return b.Apply(change)
+}
+
+// try asks a remote what it keeps, and puts the region that it names into the change.
+func (o *Ops) try(ctx context.Context, b *control.Bucket, r *control.Remote, in *RemoteChange) (mode replication.Mode, err error) {
+	defer func() {
+		if _, ok := errors.AsType[*remote.Error](err); ok {
+			err = fault.New(fault.Invalid, "%s cannot be used: %v", r.URL(), err)
+		}
+	}()
+	ctx, cancel := context.WithTimeout(ctx, remote.GreetTimeout)
+	defer cancel()
+	at := remote.Address{Endpoint: r.Endpoint, Name: r.Bucket, Region: r.Region, KeyID: r.KeyID, Secret: r.Secret, Authority: r.Authority}
+	if at.Region, err = remote.Locate(ctx, at); err != nil {
+		return "", err
+	}
+	in.Region = at.Region
+	target, err := remote.Open(at)
+	if err != nil {
+		return "", err
+	}
+	defer target.Close()
+	prefix := ""
+	if rules := b.RulesFor(r.ID); len(rules) > 0 {
+		prefix = rules[0].Prefix
+	}
+	can, err := target.Greet(ctx, prefix)
+	if err != nil {
+		return "", err
+	}
+	mode = replication.ModeOf(b.Versioning != setting.Unversioned, can.Versions, can.Replicas)
+	if can.ReplicatesTo(o.View().GlobalAliases(b.ID)) && mode != replication.Replicas {
+		return "", fault.New(fault.Invalid, "%v", replication.ErrUnsafe)
+	}
+	return mode, nil
+}
+
+// updateRoutes changes a bucket's record, and has the remotes compared whose rules have changed.
+// They are compared anew once every gateway leaves notes by the new rules: a comparison that has
+// begun earlier may have passed an object that was written without a note.
+func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(*control.Bucket) error) (*control.Bucket, Receipt, error) {
+	var changed []string
+	ask := func(b *control.Bucket) error {
+		for _, id := range changed {
+			if r := b.Remote(id); r != nil {
+				r.Round++
+			}
+		}
+		return nil
+	}
+	b, rev, err := o.store.UpdateBucket(ctx, id, func(b *control.Bucket) error {
+		before := map[string]setting.Replication{}
+		for _, r := range b.Remotes {
+			before[r.ID] = b.RulesFor(r.ID)
+		}
+		if err := change(b); err != nil {
+			return err
+		}
+		changed = nil
+		for _, r := range b.Remotes {
+			if rules := b.RulesFor(r.ID); len(rules) > 0 && !reflect.DeepEqual(rules, before[r.ID]) {
+				changed = append(changed, r.ID)
+			}
+		}
+		return cmp.Or(b.ValidDestinations(), ask(b))
+	})
+	receipt, err := o.done(ctx, rev, err)
+	if err != nil || len(changed) == 0 {
+		return b, receipt, err
+	}
+	b, rev, err = o.store.UpdateBucket(ctx, id, ask)
+	receipt, err = o.done(ctx, rev, err)
+	return b, receipt, err
+}
+
+// RemoveRemote ends the replication to a target. The copies stay. With its rules, they go too;
+// otherwise a target that rules name stays. Errors: NotFound, Conflict.
+func (o *Ops) RemoveRemote(ctx context.Context, id object.BucketID, name string, withRules bool) (Receipt, error) {
+	_, receipt, err := o.updateRoutes(ctx, id, func(b *control.Bucket) error {
+		r, err := findRemote(b, name)
+		if err != nil {
+			return err
+		}
+		others := slices.DeleteFunc(slices.Clone(b.Replication), func(rule setting.ReplicationRule) bool { return b.Destination(rule.Destination) == r })
+		if len(others) < len(b.Replication) && !withRules {
+			return fault.New(fault.Conflict, "replication rules of the bucket still name the target")
+		}
+		gone := r.ID
+		b.Replication, b.Remotes = others, slices.DeleteFunc(b.Remotes, func(have control.Remote) bool { return have.ID == gone })
+		return nil
+	})
+	return receipt, err
+}
+
+// CompareRemote has a target compared with its bucket, and mended. Errors: NotFound, Conflict.
+func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, name string) (Receipt, error) {
+	_, rev, err := o.store.UpdateBucket(ctx, id, func(b *control.Bucket) error {
+		r, err := findRemote(b, name)
+		if err != nil {
+			return err
+		}
+		if r.Round++; len(b.RulesFor(r.ID)) == 0 {
+			return fault.New(fault.Conflict, "no rule of the bucket names the target %s: add a rule with hangar replicate add", r.Name)
+		}
+		return nil
+	})
+	return o.done(ctx, rev, err)
+}
+
+// Route holds the rows of a target.
+func (o *Ops) Route(b *control.Bucket, r *control.Remote) (replication.Route, error) {
+	return replication.Route{Rows: o.rows, Bucket: b.ID, Target: r.ID}, o.needRows()
+}
+
+// RemoteStatus reads how far a target is behind.
+func (o *Ops) RemoteStatus(ctx context.Context, b *control.Bucket, r *control.Remote) (replication.Status, error) {
+	route, err := o.Route(b, r)
+	if err != nil {
+		return replication.Status{}, err
+	}
+	return route.Status(ctx, r.Round)
+}

@@ -1,0 +1,141 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// replicationLook is between two looks at the targets of replication. While there are no targets,
+// a look asks nobody.
+const replicationLook = 15 * time.Second
+
+// replicationWatch keeps what metrics and warnings say of the targets of replication. Safe for
+// concurrent use.
+type replicationWatch struct {
+	ops *ops.Ops
+
+	mu       sync.Mutex
+	lags     map[string]lag // guarded by mu; by the name of the target
+	warnings []string       // guarded by mu
+}
+
+// lag sums up the targets of one name.
+type lag struct {
+	waiting, bytes, uncompared, refused, blocked int64
+	behind                                       time.Duration
+}
+
+// watchReplication follows the targets of replication until ctx ends.
+func (s *Service) watchReplication(ctx context.Context) error {
+	w := &replicationWatch{ops: s.ops}
+	s.deps.Registry.MustRegister(w)
+	defer s.deps.Registry.Unregister(w)
+	if s.deps.Warn != nil {
+		s.deps.Warn("replication", w.warn)
+	}
+	var seen *control.View
+	var buckets []*control.Bucket
+	for {
+		began := time.Now()
+		if v := s.ops.View(); v != seen {
+			seen, buckets = v, v.Replicated()
+		}
+		if err := w.look(ctx, seen, buckets); err != nil {
+			s.deps.Log.DebugContext(ctx, "how far replication is behind is not known at present", "error", err)
+		}
+		const share = 50 // long backlogs take a while to count
+		if patience.Sleep(ctx, max(replicationLook, share*min(time.Since(began), 5*time.Second))) != nil {
+			return nil
+		}
+	}
+}
+
+func (w *replicationWatch) look(ctx context.Context, v *control.View, buckets []*control.Bucket) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	lags, warnings := map[string]lag{}, []string(nil)
+	for _, b := range buckets {
+		for i := range b.Remotes {
+			r := &b.Remotes[i]
+			if len(b.RulesFor(r.ID)) == 0 {
+				continue
+			}
+			s, err := w.ops.RemoteStatus(ctx, b, r)
+			if err != nil {
+				return err
+			}
+			lags[r.Name] = lags[r.Name].plus(&s, w.ops.Now())
+			name := cmp.Or(append(v.GlobalAliases(b.ID), b.ID.String())...)
+			if s.Problem != "" {
+				warnings = append(warnings, fmt.Sprintf("bucket %s is not replicated to %s since %s: %s", name, r.Name, s.Since.Format(time.RFC3339), s.Problem))
+			} else if s.Refused.Changes > 0 {
+				warnings = append(warnings, fmt.Sprintf("%s lacks %d of the changes of bucket %s: hangar replicate status says why", r.Name, s.Refused.Changes, name))
+			}
+		}
+	}
+	const mostWarnings = 10
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lags, w.warnings = lags, warnings[:min(len(warnings), mostWarnings)]
+	return nil
+}
+
+func (l lag) plus(s *replication.Status, now time.Time) lag {
+	l.waiting, l.bytes, l.uncompared = l.waiting+s.Waiting.Changes, l.bytes+s.Waiting.Bytes, l.uncompared+s.Uncompared
+	l.refused, l.behind = l.refused+s.Refused.Changes, max(l.behind, s.Behind(now))
+	if s.Problem != "" {
+		l.blocked++
+	}
+	return l
+}
+
+func (w *replicationWatch) warn() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.warnings
+}
+
+var (
+	descWaiting    = replicationDesc("waiting_changes", "Changes that the target has yet to get.")
+	descBehind     = replicationDesc("behind_bytes", "Content of the changes that the target has yet to get.")
+	descAge        = replicationDesc("behind_seconds", "Age of the oldest change that the target has yet to get.")
+	descUncompared = replicationDesc("uncompared_bytes", "Content that a comparison or the first copy has yet to look at, at most.")
+	descRefused    = replicationDesc("refused_changes", "Changes that could not be copied to the target.")
+	descBlocked    = replicationDesc("blocked_buckets", "Buckets of which nothing gets through to the target.")
+)
+
+func replicationDesc(name, help string) *prometheus.Desc {
+	return prometheus.NewDesc("hangar_replication_"+name, help, []string{"target"}, nil)
+}
+
+// Describe implements prometheus.Collector.
+func (*replicationWatch) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{descWaiting, descBehind, descAge, descUncompared, descRefused, descBlocked} {
+		to <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (w *replicationWatch) Collect(to chan<- prometheus.Metric) {
+	w.mu.Lock()
+	lags := w.lags
+	w.mu.Unlock()
+	for name, l := range lags {
+		for d, value := range map[*prometheus.Desc]int64{
+			descWaiting: l.waiting, descBehind: l.bytes, descAge: int64(l.behind.Seconds()),
+			descUncompared: l.uncompared, descRefused: l.refused, descBlocked: l.blocked,
+		} {
+			to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), name)
+		}
+	}
+}

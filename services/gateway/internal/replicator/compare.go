@@ -1,0 +1,162 @@
+package replicator
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+func (s *shift) newComparison(thorough bool) *replication.Comparison {
+	return &replication.Comparison{Round: s.remote.Round, Mode: s.mode, Thorough: thorough, Began: time.Now().UTC()}
+}
+
+// comparison returns the comparison that is under way, or begins one. The weekly comparison only
+// lists; one that was asked for is thorough.
+func (s *shift) comparison() (c *replication.Comparison) {
+	s.note(func(state *replication.State) {
+		current := func(c *replication.Comparison) bool { return c != nil && c.Round == s.remote.Round && c.Mode == s.mode }
+		if !current(state.Comparing) {
+			state.Comparing = s.newComparison(state.Comparing != nil || !current(state.Compared))
+		}
+		c = state.Comparing
+	})
+	return c
+}
+
+// compare lists both buckets side by side, and sends what the target lacks. A comparison deletes
+// nothing for good. The fields of c are guarded by s.mu.
+func (s *shift) compare(ctx context.Context) error {
+	c := s.comparison()
+	var done replication.Comparison // as of the last whole page
+	s.note(func(*replication.State) { done = *c })
+	in := objects.ListVersionsInput{Bucket: s.route.Bucket, Prefix: s.rules.Prefix(), AfterKey: done.After, Limit: objects.MaxListed}
+	theirs := s.target.List(in.Prefix, done.After, s.mode != replication.Latest)
+	theirs.Passed = func(string) { s.note(func(*replication.State) { c.Extra++ }) }
+	for more := true; more; {
+		page, err := s.comparePage(ctx, c, in, theirs)
+		superseded := false
+		s.note(func(state *replication.State) {
+			if superseded = state.Comparing != c; err != nil {
+				*c = done
+			}
+			done = *c
+		})
+		if err != nil || superseded {
+			return err
+		}
+		in.AfterKey, in.AfterVersion, more = page.NextKey, page.NextVersion, page.More
+	}
+	s.note(func(state *replication.State) { state.RetryFrom = "" })
+	if err := s.retry(ctx); err != nil { // which clears the refusals that the comparison has made good
+		return err
+	}
+	s.note(func(state *replication.State) {
+		if state.Comparing == c {
+			c.After, c.Ended = "", time.Now().UTC()
+			state.Comparing, state.Compared = nil, c
+		}
+	})
+	s.recovered()
+	return s.save(ctx)
+}
+
+func (s *shift) comparePage(ctx context.Context, c *replication.Comparison, in objects.ListVersionsInput, theirs *remote.Listing) (page objects.VersionListing, err error) {
+	if err := s.greet(ctx, greetingHolds); err != nil {
+		return page, err
+	}
+	if page, err = s.source.ListVersions(ctx, in); err != nil {
+		return page, err
+	}
+	var jobs []*job
+	for rest := page.Versions; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].Key == rest[0].Key {
+			n++
+		}
+		there, err := theirs.Seek(ctx, rest[0].Key)
+		if err != nil {
+			return page, err
+		}
+		jobs, rest = append(jobs, s.jobFor(rest[:n], there, c.Thorough)), rest[n:]
+	}
+	_, err = s.each(ctx, jobs, func(_ context.Context, j *job) error {
+		s.note(func(*replication.State) {
+			c.Bytes, c.Mended, c.Refused = c.Bytes+j.bytes, c.Mended+j.mended, c.Refused+int64(len(j.refused))
+		})
+		return nil
+	})
+	if err == nil && !page.More {
+		_, err = theirs.Seek(ctx, "")
+	}
+	s.note(func(*replication.State) {
+		if c.Versions += int64(len(page.Versions)); len(jobs) > 1 { // the last object may have more versions
+			c.After = jobs[len(jobs)-2].key
+		}
+	})
+	return page, err
+}
+
+// jobFor returns the job for those versions of an object, newest first, that the target's listing
+// does not show to be there. A thorough comparison looks at the others too.
+func (s *shift) jobFor(ours []objects.Info, theirs []remote.Version, thorough bool) *job {
+	j := &job{shift: s, key: ours[0].Key, compared: true}
+	listed := s.index(theirs)
+	for _, v := range slices.Backward(ours) {
+		j.bytes += v.Size
+		switch {
+		case s.ruleFor(&v, false) == nil, s.mode == replication.Latest && !v.Latest:
+		case !listed(&v):
+			j.changes = append(j.changes, changeOf(&v, replication.Made))
+		case thorough && !v.DeleteMarker:
+			j.changes = append(j.changes, changeOf(&v, replication.Altered))
+		}
+	}
+	return j
+}
+
+// index returns a function that reports whether the target's listing of an object shows the copy
+// of a version. Without ids, size and ETag stand for a version, and each copy counts once.
+func (s *shift) index(theirs []remote.Version) (listed func(*objects.Info) bool) {
+	if s.mode == replication.Replicas {
+		bare := func(id string) string { return strings.ReplaceAll(id, "-", "") } // MinIO adds hyphens
+		byID := make(map[string]*remote.Version, len(theirs))
+		for i := range theirs {
+			byID[bare(theirs[i].ID)] = &theirs[i]
+		}
+		return func(v *objects.Info) bool {
+			there := byID[bare(v.VersionID)]
+			return there != nil && isReplicaOf(there, v)
+		}
+	}
+	type content struct {
+		size int64
+		etag string
+	}
+	copies := map[content]int{}
+	for _, v := range theirs {
+		copies[content{v.Size, v.ETag}]++
+	}
+	deleted, missed := len(theirs) == 0 || theirs[0].Marker, false
+	return func(v *objects.Info) bool {
+		if v.DeleteMarker { // a marker goes along with the versions before it
+			return !missed && (deleted || !v.Latest)
+		}
+		ours := content{v.Size, v.ETag}
+		copies[ours]--
+		found := copies[ours] >= 0 && (!v.Latest || !deleted && ours == content{theirs[0].Size, theirs[0].ETag})
+		missed = missed || !found
+		return found
+	}
+}
+
+// changeOf is the change that has a job look at a version.
+func changeOf(v *objects.Info, kind replication.Kind) replication.Change {
+	return replication.Change{Kind: kind, Time: v.Modified, Version: cmp.Or(v.VersionID, record.NullVersion), Marker: v.DeleteMarker, Size: v.Size}
+}

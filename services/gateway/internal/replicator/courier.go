@@ -1,0 +1,127 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/replication"
+)
+
+// courier watches over one target of a bucket, and works a shift when there is work that no other
+// gateway does. One goroutine.
+type courier struct {
+	r      *Replicator
+	source Source
+	route  replication.Route
+	log    *slog.Logger
+	// woken says that there is something new. The channel has room for one.
+	woken chan struct{}
+
+	// beat is that of the state when it was last read, and seen is since when the beat is the
+	// same. Clocks of two machines are never compared for a lease.
+	beat uint64
+	seen time.Time
+	// feedFrom is the key from which the next shift reads the outbox: behind the object that
+	// ended the last shift, so that one object cannot hold up all others.
+	feedFrom string
+}
+
+// order is what the control state says about a target.
+type order struct {
+	remote control.Remote
+	rules  setting.Replication
+	// versions says that the bucket has versions.
+	versions bool
+}
+
+// order returns nil if the target or the bucket is gone.
+func (c *courier) order() *order {
+	b := c.r.o.View().Bucket(c.route.Bucket)
+	if b == nil {
+		return nil
+	}
+	remote := b.Remote(c.route.Target)
+	if remote == nil {
+		return nil
+	}
+	return &order{remote: *remote, rules: b.RulesFor(remote.ID), versions: b.Versioning != setting.Unversioned}
+}
+
+func (c *courier) wake() {
+	select {
+	case c.woken <- struct{}{}:
+	default:
+	}
+}
+
+func (c *courier) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		o := c.order()
+		var rest time.Duration
+		var err error
+		if o != nil {
+			rest, err = c.look(ctx, o)
+		} else if err = c.route.Forget(ctx); err == nil && c.r.end(c) {
+			return
+		}
+		if err != nil && ctx.Err() == nil {
+			c.log.DebugContext(ctx, "the rows of a replication are out of reach", "error", err)
+			rest = c.r.times.renewal
+		}
+		// However many writes wake the courier, it reads a few rows a second.
+		least := min(rest, c.r.times.busy)
+		sleep(ctx, least, nil)
+		sleep(ctx, rest-least, c.woken)
+	}
+}
+
+// look works a shift if one is due, and returns how long to rest.
+func (c *courier) look(ctx context.Context, o *order) (time.Duration, error) {
+	t := c.r.times
+	if len(o.rules) == 0 || shut(o.remote.Limit.Sends(time.Now())) {
+		return t.idle, nil
+	}
+	state, err := c.route.State(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if state.Beat != c.beat || c.seen.IsZero() {
+		c.beat, c.seen = state.Beat, time.Now()
+	}
+	asked := state.Holder == "" && state.Round != o.remote.Round // an operator waits
+	if left := state.Rest - time.Since(c.seen); left > 0 && state.Holder != c.r.holder && !asked {
+		if state.Holder != "" {
+			left = min(left, t.renewal)
+		}
+		return left, nil
+	}
+	if state.Holder == "" && state.Problem == "" && len(state.Uploads) == 0 && !t.comparisonDue(&state, o) && !retryDue(&state) {
+		waiting, err := c.route.Waiting().Next(ctx, "")
+		if err != nil || len(waiting.Entries) == 0 && !waiting.Gap && waiting.Next == "" {
+			return t.until(state.Retry), err
+		}
+	}
+	if err := newShift(c, o, state).run(ctx); !errors.Is(err, replication.ErrTaken) {
+		return 0, err
+	}
+	return t.renewal, nil
+}
+
+// until is the rest of an idle courier that has a retry ahead, or none at the zero time.
+func (t times) until(retry time.Time) time.Duration {
+	if retry.IsZero() {
+		return t.idle
+	}
+	return min(t.idle, max(time.Until(retry), t.busy))
+}
+
+func (t times) comparisonDue(s *replication.State, o *order) bool {
+	last := s.Compared
+	return s.Comparing != nil || last == nil || last.Round != o.remote.Round || last.Mode != s.Mode || time.Since(last.Ended) >= t.comparison
+}
+
+func retryDue(s *replication.State) bool { return !s.Retry.IsZero() && !time.Now().Before(s.Retry) }

@@ -1,0 +1,173 @@
+package replicator
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/rows/replication"
+)
+
+// follow copies the changes that wait until there have been none for a while.
+func (s *shift) follow(ctx context.Context) error {
+	var gap seenGap
+	for worked := time.Now(); ; {
+		began, whole := time.Now().UTC(), s.feedFrom == ""
+		found, gapped, err := s.pass(ctx)
+		if err == nil && gapped {
+			err = s.bridge(ctx, &gap)
+		}
+		if err != nil {
+			return err
+		}
+		if whole {
+			s.note(func(state *replication.State) { state.CaughtUp = began })
+		}
+		comparison, retry := s.due()
+		switch {
+		case found > 0 || gapped || !whole:
+			worked = time.Now()
+		case !comparison && !retry && time.Since(worked) >= s.times.linger:
+			return cmp.Or(s.abandon(ctx), errIdle)
+		}
+		if sleep(ctx, s.times.busy, nil); ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+// pass goes through the outbox once, from where the last pass ended.
+func (s *shift) pass(ctx context.Context) (found int, gapped bool, err error) {
+	queue := s.route.Waiting()
+	for {
+		batch, err := queue.Next(ctx, s.feedFrom)
+		if err != nil {
+			return found, gapped, err
+		}
+		found, gapped = found+len(batch.Entries), gapped || batch.Gap
+		jobs, err := s.jobsOf(batch.Entries)
+		if err == nil && len(jobs) > 0 {
+			err = s.greet(ctx, s.greetingFor(jobs))
+		}
+		if err != nil {
+			return found, gapped, err
+		}
+		if failed, err := s.each(ctx, jobs, func(ctx context.Context, j *job) error { return queue.Take(ctx, j.entries) }); err != nil {
+			if failed != nil {
+				s.feedFrom = failed.key + "\x00"
+			}
+			return found, gapped, err
+		}
+		if s.feedFrom = batch.Next; s.feedFrom == "" {
+			return found, gapped, nil
+		}
+	}
+}
+
+// greetingFor is how old the greeting may be for some jobs. A replica may be the first sign that
+// the target has begun to replicate to this bucket.
+func (s *shift) greetingFor(jobs []*job) time.Duration {
+	replica := func(c replication.Change) bool { return c.Replica }
+	if !s.mutual() && slices.ContainsFunc(jobs, func(j *job) bool { return slices.ContainsFunc(j.changes, replica) }) {
+		return s.times.busy
+	}
+	return greetingHolds
+}
+
+// jobsOf makes a job of the entries of each object.
+func (s *shift) jobsOf(entries []outbox.Entry) (jobs []*job, err error) {
+	for i := range entries {
+		e := &entries[i]
+		if len(jobs) == 0 || jobs[len(jobs)-1].key != e.Key {
+			jobs = append(jobs, &job{shift: s, key: e.Key})
+		}
+		c, err := replication.Read(e)
+		if err != nil {
+			return nil, err
+		}
+		j := jobs[len(jobs)-1]
+		j.entries, j.changes = append(j.entries, *e), append(j.changes, c)
+	}
+	return jobs, nil
+}
+
+// seenGap is a gap in the outbox, and since when it has stayed the same.
+type seenGap struct {
+	gap   outbox.Gap
+	since time.Time
+}
+
+// bridge has a comparison make good for the changes that were left out, once no more are. The
+// comparison is due durably before the gap is forgotten.
+func (s *shift) bridge(ctx context.Context, seen *seenGap) error {
+	gap, err := s.route.Waiting().Gap(ctx)
+	if err != nil {
+		return err
+	}
+	if gap != seen.gap {
+		*seen = seenGap{gap, time.Now()}
+	}
+	if time.Since(seen.since) < s.times.gap {
+		return nil
+	}
+	s.log.WarnContext(ctx, "too many changes waited for a target to keep them all: the buckets are compared", "since", gap.Since)
+	s.note(func(state *replication.State) { state.Comparing = s.newComparison(true) })
+	if err := s.save(ctx); err != nil {
+		return err
+	}
+	return s.route.Waiting().Mended(ctx, gap)
+}
+
+// mostFailures is after how many versions that the target refuses again a retry ends.
+const mostFailures = 2 * atOnce
+
+// retry tries the refused changes again, from where the last retry gave up.
+func (s *shift) retry(ctx context.Context) error {
+	var from string
+	var before int64
+	s.note(func(state *replication.State) { from, before = state.RetryFrom, s.refusals })
+	queue, whole, failures := s.route.Refused(), from == "", 0
+	for more := true; more; more = from != "" && failures < mostFailures {
+		batch, err := queue.Next(ctx, from)
+		if err != nil {
+			return err
+		}
+		jobs, err := s.jobsOf(batch.Entries)
+		if err != nil {
+			return err
+		}
+		for from = batch.Next; len(jobs) > 0 && failures < mostFailures; {
+			some := jobs[:min(len(jobs), atOnce)]
+			if _, err := s.each(ctx, some, func(ctx context.Context, j *job) error { return queue.Take(ctx, j.settled()) }); err != nil {
+				return err
+			}
+			jobs, failures = jobs[len(some):], failuresAfter(some, failures)
+		}
+		if len(jobs) > 0 {
+			from = jobs[0].key
+		}
+	}
+	s.note(func(state *replication.State) {
+		if state.RetryFrom = from; whole && from == "" && s.refusals == before {
+			state.Retry, state.Backoff = time.Time{}, 0
+			return
+		}
+		state.Backoff = min(max(2*state.Backoff, s.times.firstRetry), s.times.longestRetry)
+		state.Retry = time.Now().Add(state.Backoff).UTC()
+	})
+	return nil
+}
+
+// failuresAfter counts the jobs in a row that the target has refused.
+func failuresAfter(jobs []*job, failures int) int {
+	for _, j := range jobs {
+		if j.mended > 0 {
+			failures = 0
+		} else if j.rejected {
+			failures++
+		}
+	}
+	return failures
+}

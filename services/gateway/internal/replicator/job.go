@@ -1,0 +1,180 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// job brings some versions of one object up to date at the target. A change only says which
+// version to look at: what is sent follows from both buckets as they are now, so a job can be
+// repeated, and be late. Only a removal needs its change: nothing else deletes at the target. One
+// goroutine.
+type job struct {
+	*shift
+	key string
+	// changes are in the order in which they happened. entries are their rows, if they have any.
+	changes []replication.Change
+	entries []outbox.Entry
+	// compared says that a comparison has chosen the versions, which have so many bytes.
+	compared bool
+	bytes    int64
+
+	// mended counts what was written at the target. refused are the Subs of the refusals that the
+	// job has listed, and rejected says that the target was the reason for a refusal.
+	mended   int64
+	refused  []string
+	rejected bool
+}
+
+// each runs jobs side by side, and calls done for each job that has ended well. The first error
+// ends all, and comes with its job.
+func (s *shift) each(ctx context.Context, jobs []*job, done func(context.Context, *job) error) (failed *job, err error) {
+	working, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var first sync.Once
+	var running sync.WaitGroup
+	room := make(chan struct{}, atOnce)
+	for _, j := range jobs {
+		if room <- struct{}{}; working.Err() != nil {
+			break
+		}
+		running.Go(func() {
+			defer func() { <-room }()
+			defer s.keys.lock(j.key)()
+			err := j.run(working)
+			if err == nil {
+				err = done(ctx, j)
+			}
+			if err != nil && working.Err() == nil {
+				first.Do(func() { failed = j; stop(err) })
+			}
+		})
+	}
+	running.Wait()
+	return failed, context.Cause(working)
+}
+
+// run returns an error only if other objects would fare no better.
+func (j *job) run(ctx context.Context) error {
+	if j.mutual() { // the target has made these changes itself
+		j.changes = slices.DeleteFunc(j.changes, func(c replication.Change) bool { return c.Replica })
+	}
+	if len(j.changes) == 0 {
+		return nil
+	}
+	if j.mode != replication.Replicas {
+		return (&plainJob{job: j}).run(ctx)
+	}
+	for _, c := range j.changes {
+		if err := j.judge(ctx, c, j.replica(ctx, c)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// original reads a version of the object, or the latest one without an id; nil if there is none.
+func (j *job) original(ctx context.Context, version string) (*objects.Original, error) {
+	return j.source.Original(ctx, objects.Location{Bucket: j.route.Bucket, Key: j.key, VersionID: version})
+}
+
+// ruleFor returns the rule that has a version copied, nil if no rule does. news says that the
+// version is known to have been made since the target was set up.
+func (s *shift) ruleFor(v *objects.Info, news bool) *setting.ReplicationRule {
+	tags := make([]setting.Tag, len(v.Tags))
+	for i, t := range v.Tags {
+		tags[i] = setting.Tag(t)
+	}
+	rule := s.rules.For(v.Key, tags)
+	if v.DeleteMarker {
+		rule = s.rules.ForKey(v.Key)
+	}
+	if rule == nil || v.DeleteMarker && !rule.Markers || rule.OnlyNew && !news && v.Modified.Before(s.remote.Created) {
+		return nil
+	}
+	return rule
+}
+
+// news reports whether the feed has told that a version was made.
+func (j *job) news(version string) bool {
+	return !j.compared && slices.ContainsFunc(j.changes, func(c replication.Change) bool { return c.Kind == replication.Made && c.Version == version })
+}
+
+// wrote counts a write at the target that has ended with err, and returns err.
+func (j *job) wrote(err error) error {
+	if err == nil {
+		j.mended++
+		j.recovered()
+	}
+	return err
+}
+
+// judge decides what the outcome of a change means. An error that concerns this version alone is
+// listed as a refusal, and the work goes on; any other error is returned.
+func (j *job) judge(ctx context.Context, c replication.Change, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case err == nil, errors.Is(err, errReplaced):
+		return nil
+	case errors.Is(err, errShut):
+		return err
+	}
+	if e, ok := errors.AsType[*remote.Error](err); ok {
+		// A proxy may hang up on one object that is too large for it, and serve all others.
+		cutOff := e.Status == 0 || e.Status == http.StatusBadGateway || e.Status == http.StatusGatewayTimeout
+		if e.General() && !cutOff {
+			return err
+		}
+		if cutOff || e.Status == http.StatusForbidden { // answers to HEAD do not say that a key is gone
+			if err := j.greet(ctx, j.times.busy); err != nil {
+				return err
+			}
+		}
+		j.rejected = true
+	}
+	return j.refuse(ctx, c, err)
+}
+
+// countEvery is after how many refusals the list of them is counted again.
+const countEvery = 1000
+
+// refuse lists a change as not copied, unless the list is full: comparisons find the rest again.
+func (j *job) refuse(ctx context.Context, c replication.Change, why error) error {
+	var count, crowded bool
+	j.note(func(state *replication.State) {
+		count, crowded = j.refusals%countEvery == 0, j.crowded
+		if j.refusals++; state.Retry.IsZero() || state.Backoff > j.times.firstRetry && c.Reason == "" && j.rejected {
+			state.Retry, state.Backoff = time.Now().Add(j.times.firstRetry).UTC(), j.times.firstRetry
+		}
+	})
+	j.refused = append(j.refused, j.route.RefusalSub(&c))
+	j.r.count(j.remote.Name, Count{Failures: 1})
+	if count {
+		listed, err := j.route.Refused().Waiting(ctx)
+		if err != nil {
+			return err
+		}
+		crowded = listed.Count >= outbox.Most
+		j.note(func(*replication.State) { j.crowded = crowded })
+	}
+	if crowded || c.Reason == why.Error() {
+		return nil
+	}
+	return j.route.Refuse(ctx, j.key, c, why.Error())
+}
+
+// settled are the entries of a retry that were not refused again.
+func (j *job) settled() []outbox.Entry {
+	return slices.DeleteFunc(j.entries, func(e outbox.Entry) bool { return slices.Contains(j.refused, e.Sub) })
+}

@@ -1,0 +1,235 @@
+package replicator
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// plainJob is a job for a target that gives its own ids, or keeps no versions. There the latest
+// write is the current object, and each copy names its original in its metadata.
+type plainJob struct {
+	*job
+	// theirs are the versions that the target had before the job; nil until they are listed.
+	theirs []remote.Version
+	// sent is the mark of the copy that the job has put on top; empty if there is none.
+	sent string
+	// failed are the versions that the job has refused.
+	failed []string
+}
+
+// markName is that of the metadata that holds the mark.
+const markName = "hangar-version"
+
+// markOf tells an original from all others of its object.
+func markOf(o *objects.Info) string {
+	if o.VersionID != record.NullVersion {
+		return o.VersionID
+	}
+	return record.NullVersion + "-" + strconv.FormatInt(o.Modified.UnixMilli(), 10) + "-" + o.Version.String()
+}
+
+// run sends the versions in their order if the target keeps versions, and then sees to it that the
+// current object is the right one.
+func (j *plainJob) run(ctx context.Context) error {
+	if j.mode == replication.History && j.versions {
+		for _, c := range j.changes {
+			if err := j.judgeVersion(ctx, c, j.version(ctx, c)); err != nil {
+				return err
+			}
+		}
+	}
+	latest, err := j.original(ctx, "")
+	c := j.changes[len(j.changes)-1]
+	switch {
+	case err != nil:
+	case latest == nil || latest.DeleteMarker:
+		err = j.deleted(ctx, latest)
+	case !slices.Contains(j.failed, latest.VersionID):
+		if c.Version != latest.VersionID || c.Kind == replication.Removed {
+			c = changeOf(&latest.Info, replication.Made)
+		}
+		err = j.current(ctx, latest)
+	}
+	return j.judge(ctx, c, err)
+}
+
+func (j *plainJob) judgeVersion(ctx context.Context, c replication.Change, err error) error {
+	if err != nil {
+		j.failed = append(j.failed, c.Version)
+	}
+	return j.judge(ctx, c, err)
+}
+
+// version brings one version up to date at a target that keeps versions.
+func (j *plainJob) version(ctx context.Context, c replication.Change) error {
+	o, err := j.original(ctx, c.Version)
+	if err != nil {
+		return err
+	}
+	if o == nil {
+		return j.remove(ctx, c)
+	}
+	rule := j.ruleFor(&o.Info, j.news(c.Version))
+	switch {
+	case rule == nil || o.DeleteMarker && j.sent == "":
+		return nil // a marker that is the latest version is sent at the end
+	case o.DeleteMarker:
+		j.sent = ""
+		return j.wrote(j.target.Delete(ctx, j.key, ""))
+	case j.sent == markOf(&o.Info):
+		return nil
+	}
+	id, err := j.find(ctx, markOf(&o.Info), o.Size, o.ETag, o.Modified)
+	switch {
+	case err != nil:
+		return err
+	case id == "":
+		return j.put(ctx, o, rule.StorageClass)
+	case c.Kind != replication.Altered:
+		return nil
+	}
+	there, err := j.target.Head(ctx, j.key, id)
+	if err != nil || there == nil {
+		return err
+	}
+	return j.alter(ctx, o, there)
+}
+
+func (j *plainJob) put(ctx context.Context, o *objects.Original, class string) error {
+	if err := j.send(ctx, o, j.describe(o, class)); err != nil {
+		return err
+	}
+	j.sent, j.theirs = markOf(&o.Info), nil
+	return nil
+}
+
+// remove removes the copies of a version that was removed, if the rule says so.
+func (j *plainJob) remove(ctx context.Context, c replication.Change) error {
+	if rule := j.rules.ForKey(j.key); rule == nil || !rule.Deletes || c.Kind != replication.Removed || c.Marker || c.Version == record.NullVersion {
+		return nil
+	}
+	for {
+		id, err := j.find(ctx, c.Version, c.Size, "", time.Time{})
+		if err != nil || id == "" {
+			return err
+		}
+		if err := j.wrote(j.target.Delete(ctx, j.key, id)); err != nil {
+			return err
+		}
+		j.theirs = slices.DeleteFunc(j.theirs, func(v remote.Version) bool { return v.ID == id })
+	}
+}
+
+const (
+	// skew is how far clocks may differ for a signature to hold.
+	skew = 15 * time.Minute
+	// mostMarks is how many marks a shift remembers.
+	mostMarks = 20_000
+)
+
+// find returns the target's id of the copy with a mark; empty if there is none. A copy is not
+// older than its original was made. A version without a mark, which somebody else has brought
+// there, counts as the copy if the ETag is the same.
+func (j *plainJob) find(ctx context.Context, mark string, size int64, etag string, made time.Time) (id string, err error) {
+	if j.theirs == nil {
+		if j.theirs, err = j.target.Versions(ctx, j.key); err != nil {
+			return "", err
+		}
+	}
+	for _, v := range j.theirs {
+		if v.Marker || v.Size != size || v.Modified.Before(made.Add(-skew)) {
+			continue
+		}
+		theirs, err := j.markAt(ctx, v.ID)
+		if err != nil || theirs == mark || theirs == "" && etag != "" && v.ETag == etag {
+			return v.ID, err
+		}
+	}
+	return "", nil
+}
+
+// markAt reads the mark of a version at the target.
+func (j *plainJob) markAt(ctx context.Context, id string) (mark string, err error) {
+	at, known := [2]string{j.key, id}, false
+	if j.note(func(*replication.State) { mark, known = j.marks[at] }); known {
+		return mark, nil
+	}
+	there, err := j.target.Head(ctx, j.key, id)
+	if err != nil || there == nil {
+		return "", err
+	}
+	j.note(func(*replication.State) {
+		if len(j.marks) >= mostMarks {
+			clear(j.marks)
+		}
+		j.marks[at] = there.Metadata[markName]
+	})
+	return there.Metadata[markName], nil
+}
+
+// current makes the copy of the latest version the target's current object.
+func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
+	rule := j.ruleFor(&o.Info, j.news(o.VersionID))
+	if rule == nil || j.sent == markOf(&o.Info) {
+		return nil
+	}
+	there, err := j.target.Head(ctx, j.key, "")
+	if err != nil {
+		return err
+	}
+	if there == nil || there.Size != o.Size {
+		return j.put(ctx, o, rule.StorageClass)
+	}
+	if mark := there.Metadata[markName]; mark != markOf(&o.Info) && (mark != "" || there.ETag != o.ETag || j.news(o.VersionID)) {
+		return j.put(ctx, o, rule.StorageClass)
+	}
+	if !slices.ContainsFunc(j.changes, func(c replication.Change) bool { return c.Kind == replication.Altered }) {
+		return nil
+	}
+	return j.alter(ctx, o, there)
+}
+
+// deleted deletes the target's current object, if the rule says so. marker is nil if the object
+// has no version left. A target without versions would lose the object for good.
+func (j *plainJob) deleted(ctx context.Context, marker *objects.Original) error {
+	rule := j.rules.ForKey(j.key)
+	switch {
+	case rule == nil, j.mode == replication.Latest && !rule.Deletes:
+		return nil
+	case marker != nil:
+		if j.ruleFor(&marker.Info, j.news(marker.VersionID)) == nil {
+			return nil
+		}
+	case !rule.Markers && !rule.Deletes, !slices.ContainsFunc(j.changes, func(c replication.Change) bool { return c.Kind == replication.Removed }):
+		return nil
+	}
+	if there, err := j.target.Head(ctx, j.key, ""); err != nil || there == nil {
+		return err
+	}
+	return j.wrote(j.target.Delete(ctx, j.key, ""))
+}
+
+// alter gives a copy the tags and locks of its original.
+func (j *plainJob) alter(ctx context.Context, o *objects.Original, there *remote.Head) error {
+	tags, err := j.target.Tags(ctx, j.key, there.ID)
+	if err != nil {
+		return err
+	}
+	if want := tagsOf(o); !maps.Equal(tags, want) {
+		if err := j.wrote(j.target.SetTags(ctx, j.key, there.ID, want)); err != nil {
+			return err
+		}
+	}
+	if missing := missingLock(o, there.Lock); missing != (remote.Lock{}) {
+		return j.wrote(j.target.SetLock(ctx, j.key, there.ID, missing))
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package replicator
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// replica brings one version up to date at a target that keeps ids.
+func (j *job) replica(ctx context.Context, c replication.Change) error {
+	read := time.Now()
+	o, err := j.original(ctx, c.Version)
+	switch {
+	case err != nil:
+		return err
+	case o == nil && c.Kind == replication.Removed:
+		return j.removeReplica(ctx, c)
+	case o == nil:
+		return nil
+	}
+	rule := j.ruleFor(&o.Info, j.news(c.Version))
+	if rule == nil {
+		return nil
+	}
+	there, err := j.target.Head(ctx, j.key, o.VersionID)
+	switch {
+	case err != nil:
+		return err
+	case there != nil && isReplicaOf(&there.Version, &o.Info):
+		if c.Kind != replication.Altered || o.DeleteMarker {
+			return nil
+		}
+		return j.alterReplica(ctx, o, rule.StorageClass, there, read)
+	case !o.DeleteMarker:
+		return j.send(ctx, o, j.describe(o, rule.StorageClass))
+	case len(rule.Tags) > 0: // a marker has no tags: it follows the versions that were copied
+		if copied, err := j.target.Versions(ctx, j.key); err != nil || len(copied) == 0 {
+			return err
+		}
+	}
+	return j.wrote(j.target.Mark(ctx, j.key, replicaOf(o)))
+}
+
+// isReplicaOf reports whether a version at the target is the replica of the original with the
+// same id. Many versions may have been the null version.
+func isReplicaOf(there *remote.Version, o *objects.Info) bool {
+	if there.Marker || o.DeleteMarker {
+		return there.Marker == o.DeleteMarker
+	}
+	return there.Size == o.Size && (o.VersionID != record.NullVersion || there.ETag == o.ETag && sameSecond(there.Modified, o.Modified))
+}
+
+// sameSecond compares times as HTTP tells them.
+func sameSecond(a, b time.Time) bool { return a.Unix() == b.Unix() }
+
+// removeReplica removes the replica of a version that was removed, if the rule says so.
+func (j *job) removeReplica(ctx context.Context, c replication.Change) error {
+	if rule := j.rules.ForKey(j.key); rule == nil || !rule.Deletes && (!c.Marker || !rule.Markers) {
+		return nil
+	}
+	there, err := j.target.Head(ctx, j.key, c.Version)
+	if err != nil || there == nil || there.Marker != c.Marker {
+		return err
+	}
+	if c.Version == record.NullVersion && !c.Marker && (there.Size != c.Size || !sameSecond(there.Modified, c.Modified)) {
+		return nil
+	}
+	return j.wrote(j.target.DeleteReplica(ctx, j.key, c.Version))
+}
+
+// alterReplica sends tags and locks if the replica has others. The target keeps what it has
+// changed later, unless a comparison mends a target that nobody should write to: then the
+// attributes count as changed when the original was read.
+func (j *job) alterReplica(ctx context.Context, o *objects.Original, class string, there *remote.Head, read time.Time) error {
+	tags, err := j.target.Tags(ctx, j.key, o.VersionID)
+	if err != nil {
+		return err
+	}
+	d, missing := j.describe(o, class), missingLock(o, there.Lock)
+	if maps.Equal(tags, d.Tags) && missing == (remote.Lock{}) {
+		return nil
+	}
+	d.Lock = remote.Lock{
+		Mode: cmp.Or(missing.Mode, there.Lock.Mode), Until: cmp.Or(missing.Until, there.Lock.Until), Hold: cmp.Or(missing.Hold, there.Lock.Hold),
+	}
+	if d.Lock.Until.Before(read) {
+		d.Lock.Mode = ""
+	}
+	r := d.Replica
+	for _, stamp := range []*time.Time{&r.Tagged, &r.Retained, &r.Held} {
+		if *stamp = cmp.Or(*stamp, o.Modified); j.compared && !j.mutual() {
+			*stamp = read
+		}
+	}
+	return j.wrote(j.target.AlterReplica(ctx, d))
+}
+
+func replicaOf(o *objects.Original) *remote.Replica {
+	stamp := func(micros uint64) time.Time {
+		if micros == 0 {
+			return time.Time{}
+		}
+		return time.UnixMicro(int64(micros))
+	}
+	r := &remote.Replica{
+		ID: o.VersionID, Modified: o.Modified, Order: o.Serial,
+		Tagged: stamp(o.Changed.Tags), Retained: stamp(o.Changed.Retention), Held: stamp(o.Changed.Hold),
+	}
+	if !o.DeleteMarker {
+		r.ETag = o.ETag
+	}
+	// MinIO orders versions by this time alone, and several may share a millisecond.
+	if exact := stamp(o.Serial); exact.Truncate(time.Millisecond).Equal(o.Modified) {
+		r.Modified = exact
+	}
+	return r
+}

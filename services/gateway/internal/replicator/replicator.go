@@ -1,0 +1,194 @@
+// Package replicator copies buckets to other stores. One step does all the work: a job brings
+// some versions of one object up to date at the target, and can be repeated. The feed of changes,
+// comparisons and retries only choose the versions.
+//
+// A gateway keeps nothing for this. What waits and how far the work has come is in rows (package
+// replication), and whichever gateway finds work there takes a lease for a shift. docs/adr/0043
+// says why.
+package replicator
+
+import (
+	"context"
+	"crypto/rand"
+	"io"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/rows/replication"
+)
+
+// Source holds the originals: see objects.Service.
+type Source interface {
+	Original(ctx context.Context, at objects.Location) (*objects.Original, error)
+	Get(ctx context.Context, in objects.GetInput) (objects.Info, io.ReadCloser, error)
+	ListVersions(ctx context.Context, in objects.ListVersionsInput) (objects.VersionListing, error)
+}
+
+// Directory is the control state: see control.View.
+type Directory interface {
+	Bucket(object.BucketID) *control.Bucket
+	Replicated() []*control.Bucket
+	GlobalAliases(object.BucketID) []string
+}
+
+// Options are what a Replicator stands on. All are required.
+type Options struct {
+	Rows metaapi.Rows
+	// View returns the control state as it is now; the same value as long as nothing changes.
+	View func() Directory
+	Log  *slog.Logger
+}
+
+// Replicator implements objects.Remotes. Safe for concurrent use.
+type Replicator struct {
+	o Options
+	// holder is the name of this process in leases.
+	holder string
+	times  times
+
+	mu       sync.Mutex
+	couriers map[object.BucketID]map[string]*courier // guarded by mu; by the id of the remote
+	counts   map[string]Count                        // guarded by mu; by the name of the remote
+}
+
+// times are the pace of the work. Tests are in more of a hurry.
+type times struct {
+	// view is between two looks at the control state, idle between two looks at an empty outbox
+	// that nobody wakes, and busy between two looks during a shift.
+	view, idle, busy time.Duration
+	// linger is how long a shift lasts without work.
+	linger time.Duration
+	// renewal is between two writes of the lease, and lease how long others wait for the next.
+	renewal, lease time.Duration
+	// firstPause and longestPause are before a target is tried again that takes nothing.
+	firstPause, longestPause time.Duration
+	// firstRetry and longestRetry are before refused versions are tried again.
+	firstRetry, longestRetry time.Duration
+	// comparison is between two comparisons that nobody asks for.
+	comparison time.Duration
+	// gap is outbox.GapAfter.
+	gap time.Duration
+}
+
+var usual = times{
+	view: 500 * time.Millisecond, idle: 15 * time.Second, busy: 200 * time.Millisecond, linger: 3 * time.Second,
+	renewal: 2 * time.Second, lease: 10 * time.Second, firstPause: time.Second, longestPause: time.Minute,
+	firstRetry: 5 * time.Second, longestRetry: time.Hour, comparison: 7 * 24 * time.Hour, gap: outbox.GapAfter,
+}
+
+// Count is what this process has done for the targets of one name.
+type Count struct {
+	// Versions were copied, Bytes sent, and Failures are attempts that came to nothing.
+	Versions, Bytes, Failures int64
+}
+
+// New returns a Replicator, which starts nothing.
+func New(o Options) *Replicator {
+	return &Replicator{o: o, holder: rand.Text(), times: usual, couriers: map[object.BucketID]map[string]*courier{}, counts: map[string]Count{}}
+}
+
+// Run copies from a source until ctx ends. While no bucket has a target, Run only looks at the
+// control state in memory.
+func (r *Replicator) Run(ctx context.Context, source Source) error {
+	var working sync.WaitGroup
+	defer working.Wait()
+	var seen Directory
+	for ctx.Err() == nil {
+		began := time.Now()
+		if v := r.o.View(); v != seen {
+			seen = v
+			r.start(ctx, &working, v, source)
+		}
+		const share = 50 // with many buckets a look takes a while
+		sleep(ctx, max(r.times.view, share*time.Since(began)), nil)
+	}
+	return nil
+}
+
+// start gives each remote a courier, and has all couriers look at the control state.
+func (r *Replicator) start(ctx context.Context, working *sync.WaitGroup, v Directory, source Source) {
+	buckets := v.Replicated()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range buckets {
+		for _, remote := range b.Remotes {
+			if r.couriers[b.ID][remote.ID] != nil {
+				continue
+			}
+			if r.couriers[b.ID] == nil {
+				r.couriers[b.ID] = map[string]*courier{}
+			}
+			c := &courier{
+				r: r, source: source, woken: make(chan struct{}, 1),
+				route: replication.Route{Rows: r.o.Rows, Bucket: b.ID, Target: remote.ID},
+				log:   r.o.Log.With("bucket", b.ID, "target", remote.Name),
+			}
+			r.couriers[b.ID][remote.ID] = c
+			working.Go(func() { c.run(ctx) })
+		}
+	}
+	for _, ofBucket := range r.couriers {
+		for _, c := range ofBucket {
+			c.wake()
+		}
+	}
+}
+
+// end forgets a courier, unless the remote is there again.
+func (r *Replicator) end(c *courier) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c.order() != nil {
+		return false
+	}
+	if delete(r.couriers[c.route.Bucket], c.route.Target); len(r.couriers[c.route.Bucket]) == 0 {
+		delete(r.couriers, c.route.Bucket)
+	}
+	return true
+}
+
+// Of implements objects.Remotes.
+func (r *Replicator) Of(b object.BucketID, key string) []string {
+	return r.o.View().Bucket(b).RemotesOf(key)
+}
+
+// Wake implements objects.Remotes.
+func (r *Replicator) Wake(b object.BucketID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range r.couriers[b] {
+		c.wake()
+	}
+}
+
+func (r *Replicator) count(target string, more Count) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.counts[target]
+	r.counts[target] = Count{c.Versions + more.Versions, c.Bytes + more.Bytes, c.Failures + more.Failures}
+}
+
+// Counts are the figures since the start, by the names of targets.
+func (r *Replicator) Counts() map[string]Count {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.counts)
+}
+
+// sleep returns after a while, or when ctx ends or something comes from woken.
+func sleep(ctx context.Context, d time.Duration, woken <-chan struct{}) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-woken:
+	case <-ctx.Done():
+	}
+}

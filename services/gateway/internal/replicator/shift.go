@@ -1,0 +1,249 @@
+package replicator
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// shift is the time for which one gateway holds the lease of a target. Safe for concurrent use.
+type shift struct {
+	*courier
+	*order
+	times  times
+	target *remote.Bucket
+	pace   *pace
+	// large has room for the transfers that hold blocks in memory.
+	large chan struct{}
+	keys  keyLocks
+	// mode is set before any job begins.
+	mode replication.Mode
+
+	greeting sync.Mutex
+	greeted  time.Time // guarded by greeting
+
+	mu    sync.Mutex
+	state replication.State // guarded by mu
+	// refusals counts those of this shift; crowded says that no more are listed. Guarded by mu.
+	refusals int64
+	crowded  bool
+	// marks are those of versions at a target that gives its own ids, by key and id. Guarded by mu.
+	marks map[[2]string]string
+}
+
+const (
+	// atOnce is how many objects the feed copies at once, and so does a comparison. Of all these,
+	// largeAtOnce are larger than smallBytes.
+	atOnce, largeAtOnce = 16, 4
+	smallBytes          = 256 << 10
+	// greetingHolds is how long a shift goes by what the target has said of itself.
+	greetingHolds = time.Minute
+)
+
+// Ends of a shift that are no problem of the target's.
+var (
+	errIdle    = errors.New("nothing waits")
+	errChanged = errors.New("the replication is set up differently now")
+	errLease   = errors.New("the lease could not be renewed")
+)
+
+func newShift(c *courier, o *order, state replication.State) *shift {
+	return &shift{
+		courier: c, order: o, times: c.r.times, state: state, pace: &pace{limit: o.remote.Limit},
+		large: make(chan struct{}, largeAtOnce), marks: map[[2]string]string{},
+	}
+}
+
+// note reads or changes the state.
+func (s *shift) note(change func(*replication.State)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.state)
+}
+
+// save writes the state if this process holds the lease, or nobody has written since beat.
+func (s *shift) save(ctx context.Context) error {
+	var state replication.State
+	s.note(func(now *replication.State) {
+		state = *now
+		state.Uploads = slices.Clone(now.Uploads)
+		if now.Comparing != nil {
+			state.Comparing = new(*now.Comparing)
+		}
+	})
+	ctx, cancel := context.WithTimeout(ctx, s.times.lease/2)
+	defer cancel()
+	return s.route.Save(ctx, state, func(stored *replication.State) bool { return stored.Holder == s.r.holder || stored.Beat == s.beat })
+}
+
+// run takes the lease, works until nothing waits or nothing gets through, and gives the lease back.
+func (s *shift) run(ctx context.Context) error {
+	if s.state.Holder != "" && s.state.Retry.IsZero() { // the last holder may have died with refusals untold
+		s.state.Retry = time.Now()
+	}
+	pause := s.state.Rest
+	s.state.Holder, s.state.Rest = s.r.holder, s.times.lease
+	if err := s.save(ctx); err != nil {
+		return err
+	}
+	working, stop := context.WithCancelCause(ctx)
+	var renewing sync.WaitGroup
+	renewing.Go(func() { stop(s.renew(working)) })
+	stop(s.work(working))
+	renewing.Wait()
+	s.conclude(ctx, context.Cause(working), pause)
+	return s.save(context.WithoutCancel(ctx))
+}
+
+// renew keeps the lease until ctx ends or the order changes. A renewal fails before others may
+// take the lease, so that two gateways do not send at once.
+func (s *shift) renew(ctx context.Context) error {
+	for renewed := time.Now(); ; {
+		if sleep(ctx, s.times.busy, nil); ctx.Err() != nil {
+			return nil
+		}
+		if !reflect.DeepEqual(s.courier.order(), s.order) {
+			return errChanged
+		}
+		if time.Since(renewed) >= s.times.renewal {
+			if renewed = time.Now(); s.save(context.WithoutCancel(ctx)) != nil {
+				return errLease
+			}
+		}
+	}
+}
+
+// conclude puts into the state why the shift has ended. pause was the rest before the shift.
+func (s *shift) conclude(ctx context.Context, why error, pause time.Duration) {
+	s.state.Holder, s.state.Rest, s.state.Round = "", 0, s.remote.Round
+	switch {
+	case errors.Is(why, errIdle):
+		s.recovered()
+	case ctx.Err() != nil, errors.Is(why, errChanged), errors.Is(why, errLease), errors.Is(why, errShut):
+	default:
+		if s.state.Problem == "" {
+			s.state.Since, pause = time.Now().UTC(), 0
+			s.log.WarnContext(ctx, "nothing is replicated to a target", "error", why)
+		}
+		s.state.Problem, s.state.Rest = why.Error(), min(max(2*pause, s.times.firstPause), s.times.longestPause)
+		s.r.count(s.remote.Name, Count{Failures: 1})
+	}
+}
+
+// recovered notes that the target takes what it is sent.
+func (s *shift) recovered() {
+	s.note(func(state *replication.State) {
+		if state.Problem != "" {
+			s.log.Info("replication to a target goes on", "after", time.Since(state.Since).Round(time.Second))
+		}
+		state.Problem, state.Since = "", time.Time{}
+	})
+}
+
+// work follows the feed and does the chores beside it. work returns why it has ended, never nil.
+func (s *shift) work(ctx context.Context) (err error) {
+	r := &s.remote
+	at := remote.Address{Endpoint: r.Endpoint, Name: r.Bucket, Region: r.Region, KeyID: r.KeyID, Secret: r.Secret, Authority: r.Authority}
+	if s.target, err = remote.Open(at); err != nil {
+		return err
+	}
+	defer s.target.Close()
+	if err := s.greet(ctx, 0); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	var chores sync.WaitGroup
+	chores.Go(func() { stop(s.chores(ctx)) })
+	stop(s.follow(ctx))
+	chores.Wait()
+	return context.Cause(ctx)
+}
+
+// greet asks the target what it keeps, unless the last answer is younger than age.
+func (s *shift) greet(ctx context.Context, age time.Duration) error {
+	s.greeting.Lock()
+	defer s.greeting.Unlock()
+	first := s.greeted.IsZero()
+	if !first && time.Since(s.greeted) < age {
+		return nil
+	}
+	can, err := s.target.Greet(ctx, s.rules[0].Prefix)
+	if err != nil {
+		return err
+	}
+	mode := replication.ModeOf(s.versions, can.Versions, can.Replicas)
+	mutual := can.ReplicatesTo(s.r.o.View().GlobalAliases(s.route.Bucket))
+	s.note(func(state *replication.State) { state.Mode, state.Mutual = mode, mutual })
+	switch {
+	case mutual && mode != replication.Replicas:
+		return replication.ErrUnsafe
+	case first:
+		s.mode = mode
+	case mode != s.mode:
+		return errChanged
+	}
+	s.greeted = time.Now()
+	return nil
+}
+
+func (s *shift) mutual() (yes bool) {
+	s.note(func(state *replication.State) { yes = state.Mutual })
+	return yes
+}
+
+// due reports which chores wait.
+func (s *shift) due() (comparison, retry bool) {
+	s.note(func(state *replication.State) {
+		comparison, retry = s.times.comparisonDue(state, s.order), retryDue(state)
+	})
+	return comparison, retry
+}
+
+// chores compares and retries whenever that is due, until ctx ends.
+func (s *shift) chores(ctx context.Context) (err error) {
+	for err == nil && ctx.Err() == nil {
+		switch comparison, retry := s.due(); {
+		case comparison:
+			err = s.compare(ctx)
+		case retry:
+			err = s.retry(ctx)
+		default:
+			sleep(ctx, s.times.busy, nil)
+		}
+	}
+	return err
+}
+
+// keyLocks keep two jobs from working on one object. The zero value is ready.
+type keyLocks struct {
+	mu   sync.Mutex
+	held map[string]chan struct{} // guarded by mu; closed when the key is free
+}
+
+func (l *keyLocks) lock(key string) (unlock func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.held[key] != nil {
+		free := l.held[key]
+		l.mu.Unlock()
+		<-free // the other job ends with the same context
+		l.mu.Lock()
+	}
+	if l.held == nil {
+		l.held = map[string]chan struct{}{}
+	}
+	free := make(chan struct{})
+	l.held[key] = free
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.held, key)
+		close(free)
+	}
+}

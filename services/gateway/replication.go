@@ -1,0 +1,58 @@
+package gateway
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/gateway/internal/replicator"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+)
+
+func (g *Gateway) newReplicator() *replicator.Replicator {
+	return replicator.New(replicator.Options{
+		Rows: g.deps.Rows, View: func() replicator.Directory { return g.deps.View() }, Log: g.deps.Telemetry.Logger,
+	})
+}
+
+func (g *Gateway) replicationStatus(ctx context.Context, b *control.Bucket, r *control.Remote) (replication.Status, error) {
+	return replication.Route{Rows: g.deps.Rows, Bucket: b.ID, Target: r.ID}.Status(ctx, r.Round)
+}
+
+// replicate has r copy the buckets of a store to their targets.
+func replicate(group *lifecycle.Group, r *replicator.Replicator, store *objects.Service, seen *metrics) {
+	seen.add(replicationMetrics{r})
+	group.Go("replication", func(ctx context.Context) error { return r.Run(ctx, store) })
+}
+
+// replicationMetrics shows what this process has copied to other stores.
+type replicationMetrics struct{ *replicator.Replicator }
+
+var (
+	descCopied   = replicationDesc("copied_versions_total", "Versions that this process has copied to the target.")
+	descSent     = replicationDesc("sent_bytes_total", "Bytes of content that this process has sent to the target, repetitions included.")
+	descFailures = replicationDesc("failures_total", "Attempts of this process to reach the target, or to copy a version, that came to nothing.")
+)
+
+func replicationDesc(name, help string) *prometheus.Desc {
+	return prometheus.NewDesc("hangar_replication_"+name, help, []string{"target"}, nil)
+}
+
+// Describe implements prometheus.Collector.
+func (replicationMetrics) Describe(to chan<- *prometheus.Desc) {
+	to <- descCopied
+	to <- descSent
+	to <- descFailures
+}
+
+// Collect implements prometheus.Collector.
+func (m replicationMetrics) Collect(to chan<- prometheus.Metric) {
+	for target, c := range m.Counts() {
+		to <- prometheus.MustNewConstMetric(descCopied, prometheus.CounterValue, float64(c.Versions), target)
+		to <- prometheus.MustNewConstMetric(descSent, prometheus.CounterValue, float64(c.Bytes), target)
+		to <- prometheus.MustNewConstMetric(descFailures, prometheus.CounterValue, float64(c.Failures), target)
+	}
+}

@@ -1,0 +1,130 @@
+package adminv2
+
+import (
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/domain/setting"
+)
+
+// ReplicationTarget is a bucket of another store to which a bucket is copied. No answer holds its
+// secret.
+type ReplicationTarget struct {
+	BucketID BucketID `json:"bucketId"`
+	Aliases  []string `json:"globalAliases"`
+	Name     string   `json:"name"`
+	ARN      string   `json:"arn" jsonschema:"what rules of PutBucketReplication name as their destination"`
+	URL      string   `json:"url"`
+	Region   string   `json:"region,omitempty"`
+
+	AccessKeyID string                    `json:"accessKeyId"`
+	Limit       allowance.Line            `json:"limit,omitzero"`
+	Rules       []setting.ReplicationRule `json:"rules" jsonschema:"the rules in force that name the target; without any nothing is copied"`
+	Opened      bool                      `json:"opened" jsonschema:"whether objects that this cluster has encrypted are opened for the target"`
+}
+
+// ReplicationTargets is the answer of ListReplicationTargets.
+type ReplicationTargets struct {
+	Targets []ReplicationTarget `json:"targets"`
+}
+
+// ReplicationTargetChange is the body of SetReplicationTarget. Of a target that exists, absent
+// fields stay as they are.
+type ReplicationTargetChange struct {
+	URL             string `json:"url,omitempty" jsonschema:"such as https://s3.example.org/bucket; absent for a target that is named"`
+	Name            string `json:"name,omitempty" jsonschema:"absent: the host of the URL"`
+	Region          string `json:"region,omitempty" jsonschema:"absent: the store is asked"`
+	AccessKeyID     string `json:"accessKeyId,omitempty"`
+	SecretAccessKey string `json:"secretAccessKey,omitempty"`
+	Authority       string `json:"authority,omitempty" jsonschema:"certificates in PEM that are trusted in place of the well-known ones"`
+
+	Limit *allowance.Line    `json:"limit,omitempty" jsonschema:"only send and timeZone count"`
+	Rule  *ReplicationChoice `json:"rule,omitempty" jsonschema:"a rule to add; it takes the place of a rule with the same prefix and tags"`
+}
+
+// ReplicationChoice says which objects are copied, and which deletions.
+type ReplicationChoice struct {
+	Prefix       string        `json:"prefix,omitempty"`
+	Tags         []setting.Tag `json:"tags,omitempty"`
+	OnlyNew      bool          `json:"onlyNew,omitempty" jsonschema:"leave out the versions that are older than the target"`
+	Markers      bool          `json:"deleteMarkers,omitempty" jsonschema:"copy delete markers"`
+	Deletes      bool          `json:"deletes,omitempty" jsonschema:"delete for good at the target what clients delete for good here"`
+	StorageClass string        `json:"storageClass,omitempty"`
+}
+
+// ReplicationTargetSet is the answer of SetReplicationTarget.
+type ReplicationTargetSet struct {
+	Target ReplicationTarget `json:"target"`
+	Mode   string            `json:"mode,omitempty" jsonschema:"as in GetReplicationStatus; absent if the target was not asked"`
+}
+
+// ReplicationTargetName is the body of operations about one target.
+type ReplicationTargetName struct {
+	Name string `json:"name"`
+}
+
+// ReplicationStatuses is the answer of GetReplicationStatus.
+type ReplicationStatuses struct {
+	Targets []ReplicationStatus `json:"targets"`
+}
+
+// ReplicationStatus is how far a target is behind.
+type ReplicationStatus struct {
+	Target ReplicationTarget `json:"target"`
+	State  ReplicationState  `json:"state" jsonschema:"current, copying, comparing, paused by the limit, blocked by the problem, incomplete because of refusals, or off without rules"`
+	Mode   string            `json:"mode,omitempty" jsonschema:"what the target keeps. replicas: versions with their ids and times; history: versions under its own ids; latest: current objects"`
+	Mutual bool              `json:"mutual" jsonschema:"whether the target replicates back"`
+
+	Problem      string    `json:"problem,omitempty" jsonschema:"why nothing gets through"`
+	ProblemSince time.Time `json:"problemSince,omitzero"`
+
+	Waiting       int64 `json:"waiting" jsonschema:"changes that the target has yet to get"`
+	BehindBytes   int64 `json:"behindBytes" jsonschema:"the content of those changes"`
+	BehindSeconds int64 `json:"behindSeconds" jsonschema:"the age of the oldest of those changes"`
+	Estimated     bool  `json:"estimated" jsonschema:"whether so many changes wait that bytes and age are estimates"`
+	Overflowed    bool  `json:"overflowed" jsonschema:"whether more changes came than are kept: a comparison follows"`
+
+	CopiedVersions int64 `json:"copiedVersions"`
+	CopiedBytes    int64 `json:"copiedBytes"`
+
+	Refused      int64                `json:"refused" jsonschema:"changes that could not be copied; they are tried again"`
+	RefusedBytes int64                `json:"refusedBytes"`
+	Refusals     []ReplicationRefusal `json:"refusals" jsonschema:"the first hundred, by key"`
+
+	Comparing       *ReplicationComparison `json:"comparing,omitempty" jsonschema:"the comparison that is under way or about to begin; the first copy is a comparison too"`
+	UncomparedBytes int64                  `json:"uncomparedBytes" jsonschema:"at most so much has yet to be compared, and may have to be sent"`
+	Compared        *ReplicationComparison `json:"compared,omitempty" jsonschema:"the last comparison that has ended"`
+}
+
+// ReplicationState sums a status up.
+type ReplicationState string
+
+// The states of a target.
+const (
+	ReplicationCurrent    ReplicationState = "current"
+	ReplicationCopying    ReplicationState = "copying"
+	ReplicationComparing  ReplicationState = "comparing"
+	ReplicationPaused     ReplicationState = "paused"
+	ReplicationBlocked    ReplicationState = "blocked"
+	ReplicationIncomplete ReplicationState = "incomplete"
+	ReplicationOff        ReplicationState = "off"
+)
+
+// ReplicationRefusal is a change of a version that could not be copied.
+type ReplicationRefusal struct {
+	Key     string `json:"key"`
+	Version string `json:"versionId"`
+	Change  string `json:"change" jsonschema:"made, altered or removed"`
+	Reason  string `json:"reason"`
+}
+
+// ReplicationComparison is a pass through both buckets.
+type ReplicationComparison struct {
+	Began    time.Time `json:"began,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
+	Versions int64     `json:"versions" jsonschema:"versions that were looked at"`
+	Bytes    int64     `json:"bytes"`
+	Mended   int64     `json:"mended" jsonschema:"versions, markers, tags and locks that were sent"`
+	Refused  int64     `json:"refused"`
+	Extra    int64     `json:"extra" jsonschema:"objects that only the target has; they stay"`
+}

@@ -1,0 +1,126 @@
+package setting
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// Limits of the replication of a bucket.
+const (
+	maxReplicationRules = 100
+	maxReplicationText  = 255 // bytes of an id, a destination or a role
+	maxReplicationTags  = 10
+)
+
+// Replication says which objects of a bucket are copied to which other stores.
+type Replication []ReplicationRule
+
+// ReplicationRule has some objects copied to a target.
+type ReplicationRule struct {
+	ID string `json:"id"`
+	// Destination is the ARN of a target that an operator has set up for the bucket.
+	Destination string `json:"destination"`
+	Disabled    bool   `json:"disabled,omitempty"`
+	// Priority decides among rules with the same destination: the highest wins.
+	Priority int32 `json:"priority,omitempty"`
+	// Prefix and Tags choose the objects: a version needs all of the tags.
+	Prefix string `json:"prefix,omitempty"`
+	Tags   []Tag  `json:"tags,omitempty"`
+	// OnlyNew leaves out the versions that are older than the target.
+	OnlyNew bool `json:"onlyNew,omitempty"`
+	// Markers has delete markers copied, which destroy nothing.
+	Markers bool `json:"deleteMarkers,omitempty"`
+	// Deletes has the target lose for good what clients delete for good.
+	Deletes bool `json:"deletes,omitempty"`
+	// StorageClass is that of the copies; empty leaves the choice to the target.
+	StorageClass string `json:"storageClass,omitempty"`
+	// Role is Amazon's, and only kept for tools that read their document back.
+	Role string `json:"role,omitempty"`
+}
+
+// For returns the rule that decides about a version with some tags, nil if no rule does.
+func (all Replication) For(key string, tags []Tag) *ReplicationRule {
+	return all.highest(func(r *ReplicationRule) bool {
+		return r.About(key) && !slices.ContainsFunc(r.Tags, func(t Tag) bool { return !slices.Contains(tags, t) })
+	})
+}
+
+// ForKey returns the rule that decides about deletions, which have no tags; nil if no rule does.
+func (all Replication) ForKey(key string) *ReplicationRule {
+	return all.highest(func(r *ReplicationRule) bool { return r.About(key) })
+}
+
+func (all Replication) highest(matches func(*ReplicationRule) bool) (best *ReplicationRule) {
+	for i := range all {
+		if r := &all[i]; matches(r) && (best == nil || r.Priority > best.Priority) {
+			best = r
+		}
+	}
+	return best
+}
+
+// About reports whether the rule may be about versions of an object.
+func (r *ReplicationRule) About(key string) bool {
+	return !r.Disabled && strings.HasPrefix(key, r.Prefix)
+}
+
+// Prefix is the longest prefix of all keys that the rules are about.
+func (all Replication) Prefix() (common string) {
+	for i, r := range all {
+		if i == 0 {
+			common = r.Prefix
+		}
+		for !strings.HasPrefix(r.Prefix, common) {
+			_, size := utf8.DecodeLastRuneInString(common)
+			common = common[:len(common)-size]
+		}
+	}
+	return common
+}
+
+var replication = &definition[Replication, replicationDocument]{
+	about: About{Name: "replication", Title: "Replication of a bucket", Level: feature.Replicas, S3: S3{
+		Query: "replication", Root: "ReplicationConfiguration",
+		Get: "GetBucketReplication", Put: "PutBucketReplication", Delete: "DeleteBucketReplication", Status: 200,
+	}},
+	in:    func(s *Settings) *Replication { return &s.Replication },
+	valid: validReplication,
+	read:  (*replicationDocument).read,
+	write: writeReplication,
+}
+
+func validReplication(all Replication) error {
+	if len(all) > maxReplicationRules {
+		return invalidRule("A bucket has at most %d replication rules.", maxReplicationRules)
+	}
+	ids := map[string]bool{}
+	for _, r := range all {
+		switch {
+		case r.ID == "" || len(r.ID) > maxReplicationText:
+			return invalidRule("The id of a replication rule has 1 to %d bytes.", maxReplicationText)
+		case ids[r.ID]:
+			return invalidRule("Rule Id must be unique")
+		case !strings.HasPrefix(r.Destination, "arn:") || len(r.Destination) > maxReplicationText:
+			return invalidRule("Invalid bucket ARN")
+		case len(r.Role) > maxReplicationText || len(r.StorageClass) > maxReplicationText:
+			return invalidRule("A role or a storage class has at most %d bytes.", maxReplicationText)
+		case strings.ContainsFunc(r.StorageClass, func(c rune) bool { return c != '_' && (c < 'A' || c > 'Z') }):
+			return invalidRule("A storage class is written like STANDARD_IA.")
+		case r.Priority < 0:
+			return invalidRule("Priority must not be negative.")
+		case len(r.Prefix) > object.MaxKeyBytes:
+			return invalidRule("The prefix of a replication rule has at most %d bytes.", object.MaxKeyBytes)
+		case len(r.Tags) > maxReplicationTags:
+			return invalidRule("A replication rule has at most %d tags.", maxReplicationTags)
+		}
+		if err := ValidTags(r.Tags, "Your TagKey cannot be prefixed with aws:"); err != nil {
+			return err
+		}
+		ids[r.ID] = true
+	}
+	return nil
+}

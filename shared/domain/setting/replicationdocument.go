@@ -1,0 +1,181 @@
+package setting
+
+import (
+	"cmp"
+	"strconv"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+)
+
+// replicationDocument is S3's, with MinIO's DeleteReplication.
+type replicationDocument struct {
+	Role  string                    `xml:"Role"`
+	Rules []replicationRuleDocument `xml:"Rule"`
+}
+
+type replicationRuleDocument struct {
+	ID          string               `xml:"ID,omitempty"`
+	Priority    int32                `xml:"Priority"`
+	Prefix      *string              `xml:"Prefix"`
+	Filter      *replicationFilter   `xml:"Filter"`
+	Status      string               `xml:"Status"`
+	Criteria    *selectionDocument   `xml:"SourceSelectionCriteria"`
+	Existing    *switchDocument      `xml:"ExistingObjectReplication"`
+	Destination *destinationDocument `xml:"Destination"`
+	Markers     *switchDocument      `xml:"DeleteMarkerReplication"`
+	Deletes     *switchDocument      `xml:"DeleteReplication"`
+}
+
+// replicationFilter takes empty elements for none: MinIO's clients write all of them.
+type replicationFilter struct {
+	Prefix *string      `xml:"Prefix"`
+	Tag    *tagElement  `xml:"Tag"`
+	And    *andDocument `xml:"And"`
+}
+
+// selectionDocument chooses among things that need no choice here: no object has a key of a
+// key service, and attributes of replicas are always copied.
+type selectionDocument struct {
+	KMS           *switchDocument `xml:"SseKmsEncryptedObjects"`
+	Modifications *switchDocument `xml:"ReplicaModifications"`
+}
+
+type destinationDocument struct {
+	Bucket       string `xml:"Bucket"`
+	Account      string `xml:"Account,omitempty"`
+	StorageClass string `xml:"StorageClass,omitempty"`
+
+	Translation *struct {
+		Owner string `xml:"Owner"`
+	} `xml:"AccessControlTranslation"`
+	Encryption *struct {
+		Key string `xml:"ReplicaKmsKeyID"`
+	} `xml:"EncryptionConfiguration"`
+	Time    *promiseDocument `xml:"ReplicationTime"`
+	Metrics *promiseDocument `xml:"Metrics"`
+}
+
+type promiseDocument struct {
+	Status    string           `xml:"Status"`
+	Time      *minutesDocument `xml:"Time"`
+	Threshold *minutesDocument `xml:"EventThreshold"`
+}
+
+type minutesDocument struct {
+	Minutes int32 `xml:"Minutes"`
+}
+
+type switchDocument struct {
+	Status string `xml:"Status"`
+}
+
+const switchedOn, switchedOff = "Enabled", "Disabled"
+
+// read returns the state of the switch, and absent if the document has none.
+func (s *switchDocument) read(absent bool) (bool, error) {
+	switch {
+	case s == nil || s.Status == "":
+		return absent, nil
+	case s.Status != switchedOn && s.Status != switchedOff:
+		return false, malformed("a Status is %s or %s", switchedOn, switchedOff)
+	}
+	return s.Status == switchedOn, nil
+}
+
+func writeSwitch(on bool) *switchDocument {
+	if on {
+		return &switchDocument{switchedOn}
+	}
+	return &switchDocument{switchedOff}
+}
+
+func (d *replicationDocument) read() (all Replication, err error) {
+	if len(d.Rules) == 0 {
+		return nil, malformed("a replication configuration has a Rule")
+	}
+	for i := range d.Rules {
+		r, err := d.Rules[i].read()
+		if err != nil {
+			return nil, err
+		}
+		r.ID, r.Role = cmp.Or(r.ID, "rule-"+strconv.Itoa(i+1)), d.Role
+		all = append(all, r)
+	}
+	return all, nil
+}
+
+func (d *replicationRuleDocument) read() (r ReplicationRule, err error) {
+	to := d.Destination
+	switch {
+	case to == nil || d.Status != switchedOn && d.Status != switchedOff:
+		return r, malformed("a rule has a Destination, and the Status %s or %s", switchedOn, switchedOff)
+	case d.Prefix != nil && d.Filter != nil:
+		return r, malformed("a rule has a Prefix or a Filter")
+	case to.Translation != nil || to.Encryption != nil || to.Time != nil && to.Time.Status == switchedOn:
+		return r, fault.New(fault.NotImplemented, "AccessControlTranslation, EncryptionConfiguration and ReplicationTime of a destination are not implemented.")
+	}
+	r = ReplicationRule{ID: d.ID, Destination: to.Bucket, Disabled: d.Status == switchedOff, Priority: d.Priority, StorageClass: to.StorageClass}
+	if r.Prefix, r.Tags, err = d.chosen(); err != nil {
+		return r, err
+	}
+	existing, err := d.Existing.read(true)
+	if r.OnlyNew = !existing; err != nil {
+		return r, err
+	}
+	// Rules of S3's first form, without a filter, copy delete markers.
+	if r.Markers, err = d.Markers.read(d.Filter == nil); err != nil {
+		return r, err
+	}
+	r.Deletes, err = d.Deletes.read(false)
+	return r, err
+}
+
+// chosen returns the prefix and the tags that choose the objects of a rule.
+func (d *replicationRuleDocument) chosen() (prefix string, tags []Tag, err error) {
+	prefixes, elements := []*string{d.Prefix}, []tagElement{}
+	if f := d.Filter; f != nil {
+		prefixes = append(prefixes, f.Prefix)
+		if f.Tag != nil && *f.Tag != (tagElement{}) {
+			elements = append(elements, *f.Tag)
+		}
+		if f.And != nil {
+			if f.And.LargerThan != nil || f.And.SmallerThan != nil {
+				return "", nil, malformed("replication rules do not choose by size")
+			}
+			prefixes, elements = append(prefixes, f.And.Prefix), append(elements, f.And.Tags...)
+		}
+	}
+	for _, p := range prefixes {
+		if p != nil && *p != "" {
+			if prefix != "" {
+				return "", nil, malformed("a rule has one Prefix")
+			}
+			prefix = *p
+		}
+	}
+	tags, err = readTags(elements)
+	return prefix, tags, err
+}
+
+func writeReplication(all Replication) *replicationDocument {
+	d := &replicationDocument{}
+	for _, r := range all {
+		filter := &replicationFilter{}
+		switch tags := writeTags(r.Tags); {
+		case len(tags) == 0:
+			filter.Prefix = &r.Prefix
+		case len(tags) == 1 && r.Prefix == "":
+			filter.Tag = &tags[0]
+		default:
+			filter.And = &andDocument{Prefix: &r.Prefix, Tags: tags}
+		}
+		d.Role = cmp.Or(d.Role, r.Role)
+		d.Rules = append(d.Rules, replicationRuleDocument{
+			ID: r.ID, Priority: r.Priority, Filter: filter, Status: writeSwitch(!r.Disabled).Status,
+			Existing: writeSwitch(!r.OnlyNew), Markers: writeSwitch(r.Markers), Deletes: writeSwitch(r.Deletes),
+			Criteria:    &selectionDocument{Modifications: writeSwitch(true)},
+			Destination: &destinationDocument{Bucket: r.Destination, StorageClass: r.StorageClass},
+		})
+	}
+	return d
+}

@@ -1,0 +1,180 @@
+package replication
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/outbox"
+)
+
+// Read decodes the change of an entry. Errors: Corrupt.
+func Read(e *outbox.Entry) (c Change, err error) {
+	return c, fault.Wrap(fault.Corrupt, json.Unmarshal(e.Change, &c), "a change of %q", e.Key)
+}
+
+// maxReasonBytes bounds the words of another store in a row.
+const maxReasonBytes = 400
+
+// Refuse notes that a change could not be copied. The row takes the place of an earlier refusal
+// of the same change.
+func (r Route) Refuse(ctx context.Context, key string, c Change, reason string) error {
+	c.Reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
+	note, err := outbox.Leave(refusedReader(r.Target), 0, &c)
+	if err != nil {
+		return err
+	}
+	at := metaapi.RowKey{Table: metaapi.Table(note.List), Bucket: r.Bucket, Key: key, Sub: r.RefusalSub(&c)}
+	_, err = r.Rows.Put(ctx, at, &metaapi.Value{Head: note.Text, Count: 1, Bytes: int64(len(note.Text))})
+	return err
+}
+
+// RefusalSub is the Sub of the row that says why a change was not copied.
+func (r Route) RefusalSub(c *Change) string { return r.Target + ":" + c.Version + ":" + string(c.Kind) }
+
+// Backlog sums up the changes in an outbox.
+type Backlog struct {
+	Changes, Bytes int64
+	// Oldest is when the first of the changes happened.
+	Oldest time.Time
+	// Estimated says that Bytes and Oldest follow from some of the changes: there are too many.
+	Estimated bool
+	// First are the first few changes, by key.
+	First []Listed
+}
+
+// Listed is a change of an object.
+type Listed struct {
+	Key string
+	Change
+}
+
+const (
+	// countedPages is how many pages of an outbox a Backlog reads, listed how many changes it names.
+	countedPages = 20
+	listed       = 100
+)
+
+// Count reads an outbox.
+func Count(ctx context.Context, q *outbox.Queue) (b Backlog, err error) {
+	pages := 0
+	whole, err := walk(ctx, q, func(page []outbox.Entry) (bool, error) {
+		for i := range page {
+			c, err := Read(&page[i])
+			if err != nil {
+				return false, err
+			}
+			b.Changes, b.Bytes = b.Changes+1, b.Bytes+c.Bytes()
+			if b.Oldest.IsZero() || c.Time.Before(b.Oldest) {
+				b.Oldest = c.Time
+			}
+			if len(b.First) < listed {
+				b.First = append(b.First, Listed{page[i].Key, c})
+			}
+		}
+		pages++
+		return pages < countedPages, nil
+	})
+	if err != nil || whole {
+		return b, err
+	}
+	all, err := q.Waiting(ctx)
+	if b.Estimated = true; b.Changes > 0 && all.Count > b.Changes {
+		b.Changes, b.Bytes = all.Count, int64(float64(b.Bytes)/float64(b.Changes)*float64(all.Count))
+	}
+	return b, err
+}
+
+// walk lists an outbox page by page for as long as visit wants more, and reports whether the
+// listing came to the end.
+func walk(ctx context.Context, q *outbox.Queue, visit func([]outbox.Entry) (more bool, err error)) (whole bool, err error) {
+	from := metaapi.Range{Table: metaapi.OutboxOf(q.Reader), Bucket: q.Bucket, Limit: metaapi.MaxScanLimit}
+	for {
+		page, err := q.Rows.Scan(ctx, from)
+		if err != nil {
+			return false, err
+		}
+		var own []outbox.Entry
+		for _, e := range page.Entries {
+			var n outbox.Note
+			if json.Unmarshal(e.Head, &n) == nil && n.For == q.Reader {
+				own = append(own, outbox.Entry{Key: e.Key, Sub: e.Sub, Change: n.Change})
+			}
+			from.FromKey, from.FromSub, from.FromExcluded = e.Key, e.Sub, true
+		}
+		if more, err := visit(own); err != nil || !more || !page.More {
+			return !page.More, err
+		}
+	}
+}
+
+// Forget removes all rows of a target that is gone.
+func (r Route) Forget(ctx context.Context) error {
+	for _, q := range []*outbox.Queue{r.Waiting(), r.Refused()} {
+		if _, err := walk(ctx, q, func(page []outbox.Entry) (bool, error) { return true, q.Take(ctx, page) }); err != nil {
+			return err
+		}
+	}
+	_, err := r.Rows.Put(ctx, r.stateKey(), nil)
+	return err
+}
+
+// Status is how a target fares.
+type Status struct {
+	State
+	Waiting, Refused Backlog
+	// Gap is since when changes were left out because too many waited; zero if none were.
+	Gap time.Time
+	// Uncompared is how many bytes of the bucket a comparison has yet to look at.
+	Uncompared int64
+	// Pending says that a comparison is under way or about to begin.
+	Pending bool
+}
+
+// Behind is the age of the oldest change that waits.
+func (s *Status) Behind(now time.Time) (age time.Duration) {
+	for _, since := range []time.Time{s.Waiting.Oldest, s.Gap} {
+		if !since.IsZero() {
+			age = max(age, now.Sub(since))
+		}
+	}
+	return age
+}
+
+// Status reads how the target fares. round is the number of comparisons that were asked for.
+func (r Route) Status(ctx context.Context, round uint64) (s Status, err error) {
+	// In the order in which work moves on, so that no change is missed on its way.
+	gap, err := r.Waiting().Gap(ctx)
+	if s.Gap = gap.Since; err != nil {
+		return s, err
+	}
+	if s.Waiting, err = Count(ctx, r.Waiting()); err != nil {
+		return s, err
+	}
+	if s.State, err = r.State(ctx); err != nil {
+		return s, err
+	}
+	if s.Refused, err = Count(ctx, r.Refused()); err != nil {
+		return s, err
+	}
+	if s.Waiting.Estimated && !s.CaughtUp.IsZero() && s.CaughtUp.Before(s.Waiting.Oldest) {
+		s.Waiting.Oldest = s.CaughtUp
+	}
+	if s.Pending = s.Comparing != nil || s.Compared == nil || s.Compared.Round != round; !s.Pending {
+		return s, nil
+	}
+	for _, table := range []metaapi.Table{metaapi.Objects, metaapi.Versions} {
+		held, err := r.Rows.Counters(ctx, table, r.Bucket)
+		if err != nil {
+			return s, err
+		}
+		s.Uncompared += held.Bytes
+	}
+	if c := s.Comparing; c != nil && c.Round == round {
+		s.Uncompared = max(0, s.Uncompared-c.Bytes)
+	}
+	return s, nil
+}
