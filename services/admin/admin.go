@@ -240,6 +240,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Defer("what the last day was like", func(context.Context) error { stopDay(); return nil })
 		g.Go("last day", s.day.Run)
 		g.Go("control state", s.guard)
+		g.Go("replication", s.watchReplication)
 		g.Go("places", s.keepPlaces)
 		g.Go("feature level", s.keepLevel)
 		g.Go("keyring", s.ops.Seals().Run)

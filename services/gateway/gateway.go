@@ -195,12 +195,13 @@ func (g *Gateway) Run(ctx context.Context) error {
 		return err
 	}
 	log := g.deps.Telemetry.Logger
+	copies := g.newReplicator()
 	store := objects.New(g.deps.Rows, g.deps.Blocks, log, objects.Config{
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
 		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, While: g.deps.While,
-		Limits: g.limits, Buckets: g.buckets, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Now: g.deps.Now,
+		Limits: g.limits, Buckets: g.buckets, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
 	})
 	g.store.Store(store)
 	seen := newMetrics(g.deps.Telemetry.Registry, "s3")
@@ -212,7 +213,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Unsealed: g.unsealed,
+		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	server := httpd.New(httpd.Config{
@@ -227,6 +228,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { g.trace.End(); g.watch.End() })()
 	return lifecycle.Run(ctx, func(group *lifecycle.Group) error {
 		group.Go("clean-up after objects", store.Run)
+		replicate(group, copies, store, seen)
 		group.Go("who watches buckets", g.watch.Run)
 		g.keepTrail(group, api, seen)
 		group.Go("S3 API", func(ctx context.Context) error { return server.Serve(ctx, ln) })

@@ -110,6 +110,7 @@ var layers = map[string][]string{
 	"shared/wire/freeport":     {},
 	"shared/wire/certificate":  {},
 	"shared/wire/outage":       {"object", "fault"},
+	"shared/wire/remote":       {"fault", "patience"},
 	"shared/wire/patience":     {},
 	"shared/wire/httpdeadline": {},
 	"shared/disk/atomicfile":   {},
@@ -123,6 +124,7 @@ var layers = map[string][]string{
 	"shared/rows/record":       {"object", "fault", "causal", "metaapi", "blockapi"},
 	"shared/rows/versions":     {"object", "fault", "record", "metaapi", "blockapi"},
 	"shared/rows/outbox":       {"object", "fault", "register", "metaapi"},
+	"shared/rows/replication":  {"object", "fault", "register", "metaapi", "record", "versions", "outbox"},
 	"shared/rows/events":       {"object", "fault", "register", "metaapi", "record", "versions", "setting", "outbox"},
 	"shared/rows/audit":        {"object", "fault", "metaapi", "outbox"},
 	"shared/rows/usage":        {"object", "fault", "metaapi"},
@@ -221,7 +223,7 @@ var homes = map[string][]string{
 	"github.com/eclipse/paho.golang": {"services/admin/internal/notify/target"},
 	"github.com/gomodule/redigo":     {"services/admin/internal/notify/target"},
 	"github.com/caarlos0/env":        {"shared/runtime/config"},
-	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "services/admin/internal/console", "services/standalone/internal/backup", "services/standalone/internal/migrate", "tests"},
+	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/standalone/internal/backup", "services/standalone/internal/migrate", "tests"},
 }
 
 func TestDependenciesStayAtHome(t *testing.T) {

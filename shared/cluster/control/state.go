@@ -157,10 +157,12 @@ type Bucket struct {
 	Guarded bool `json:"guarded,omitempty"`
 	// RuleTags are kept up by the Store.
 	RuleTags []RuleTag `json:"ruleTags,omitempty"`
+	// Remotes are the targets that the rules of Replication may name.
+	Remotes []Remote `json:"remotes,omitempty"`
 	setting.Settings
 }
 
-func (b Bucket) readableFrom() feature.Level { return b.Settings.Level() }
+func (b Bucket) readableFrom() feature.Level { return max(b.Settings.Level(), b.remotesLevel()) }
 
 // Role is what an operator says about a node.
 type Role struct {

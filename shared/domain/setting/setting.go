@@ -37,6 +37,7 @@ type Settings struct {
 	StaleReads        StaleReads         `json:"staleReads,omitempty"`
 	Notifications     Notifications      `json:"notifications,omitempty"`
 	Logging           *Logging           `json:"logging,omitempty"`
+	Replication       Replication        `json:"replication,omitempty"`
 }
 
 // kinds are all settings there are. One that needs another comes after it.

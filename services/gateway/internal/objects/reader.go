@@ -72,7 +72,7 @@ func (s *Service) open(ctx context.Context, c content, offset, length int64) (io
 		c.manifests = c.manifests[1:]
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &reader{s: s, ctx: ctx, cancel: cancel, content: c, skip: offset, unasked: length, ended: s.reading.begin(c.version)}
+	r := &reader{s: s, memory: s.readMemory(ctx), ctx: ctx, cancel: cancel, content: c, skip: offset, unasked: length, ended: s.reading.begin(c.version)}
 	if err := r.advance(); err != nil {
 		return nil, err // advance gave everything back
 	}
@@ -88,6 +88,7 @@ func (inlineReader) Close() error { return nil }
 // Read, WriteTo and Close belong to one goroutine at a time.
 type reader struct {
 	s       *Service
+	memory  *tokens
 	ctx     context.Context
 	cancel  context.CancelFunc
 	ended   func()   // says that the version is read no more
@@ -190,7 +191,7 @@ func (r *reader) drop(f *fetch) {
 	if f.plain != nil {
 		r.s.blocks.Recycle(f.plain)
 	}
-	r.s.reads.release()
+	r.memory.release()
 }
 
 // advance makes rest the next piece of content; io.EOF when there is none.
@@ -251,11 +252,11 @@ func (r *reader) ask() (bool, error) {
 		return false, fault.New(fault.Corrupt, "manifest %s lacks block %d", m.ID, block)
 	}
 	if !f.inline && len(r.window) > 0 {
-		if !r.s.reads.try() {
+		if !r.memory.try() {
 			return false, nil
 		}
 	} else if !f.inline {
-		if err := r.s.reads.acquire(r.ctx); err != nil {
+		if err := r.memory.acquire(r.ctx); err != nil {
 			return false, err
 		}
 	}

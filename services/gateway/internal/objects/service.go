@@ -96,6 +96,8 @@ type Config struct {
 	// Told is called when there is something new to hear of in a bucket; nil: nobody hurries.
 	// It must not wait for anything.
 	Told func(object.BucketID)
+	// Remotes are the stores to which buckets are replicated; nil means there are none.
+	Remotes Remotes
 	// Watchers hear of changes as they happen; nil: nobody watches.
 	Watchers Watchers
 	// Limits are those of a bucket's quota; nil means that there are none. They

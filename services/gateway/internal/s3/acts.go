@@ -26,6 +26,8 @@ var actions = map[string]string{
 	"GetObjectLockConfiguration": "GetBucketObjectLockConfiguration", "PutObjectLockConfiguration": "PutBucketObjectLockConfiguration",
 	"DeleteBucketOwnershipControls":      "PutBucketOwnershipControls",
 	"GetBucketNotificationConfiguration": "GetBucketNotification", "PutBucketNotificationConfiguration": "PutBucketNotification",
+	"GetBucketReplication": "GetReplicationConfiguration", "GetBucketReplicationMetrics": "GetReplicationConfiguration",
+	"PutBucketReplication": "PutReplicationConfiguration", "DeleteBucketReplication": "PutReplicationConfiguration",
 	"GetPublicAccessBlock": "GetBucketPublicAccessBlock", "PutPublicAccessBlock": "PutBucketPublicAccessBlock", "DeletePublicAccessBlock": "PutBucketPublicAccessBlock",
 	// What can be configured elsewhere and not here is as private as how a bucket is set up.
 	"GetBucketConfiguration": "GetBucketPolicy", "DeleteBucketConfiguration": "PutBucketPolicy", "Unknown": "ListBucket",

@@ -54,6 +54,8 @@ type Options struct {
 	CORSOrigins []string
 	// Watch tells clients of changes as they happen; nil: nobody can watch.
 	Watch *watch.Hub
+	// Replication is asked only about buckets that have targets.
+	Replication ReplicationStatus
 }
 
 // API implements httpd.Handler.

@@ -84,6 +84,8 @@ var routes = map[selector]*route{
 		params: []string{"prefix", "delimiter", "key-marker", "upload-id-marker", "max-uploads", "encoding-type"}},
 	{onBucket, get, eventsParam, false}: {op: "ListenBucketNotification", need: access.Read, serve: (*API).listen,
 		params: []string{eventsParam, "prefix", "suffix"}},
+	{onBucket, get, "replication-metrics", false}: {op: "GetBucketReplicationMetrics", need: access.See, serve: (*API).getReplicationMetrics},
+
 	{onBucket, put, "encryption", false}:        {op: "PutBucketEncryption", need: access.Own, serve: (*API).putEncryption},
 	{onBucket, get, "encryption", false}:        {op: "GetBucketEncryption", need: access.See, serve: (*API).getEncryption},
 	{onBucket, del, "encryption", false}:        {op: "DeleteBucketEncryption", need: access.Own, serve: (*API).deleteEncryption},

@@ -97,7 +97,7 @@ answers, for programs. Colour is used on terminals, unless NO_COLOR is set.
 	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(s), devCommand(c, s), natsCommand(c, s), initCommand(c))
 	root.AddCommand(bucketCommand(c), objectCommand(c), keyCommand(c), tokenCommand(c), items.Command(shell{c}, "use"))
 	root.AddCommand(statusCommand(c), healthCommand(c), nodeCommand(c), layoutCommand(c), zoneCommand(c), eventsCommand(c), auditCommand(c), usageCommand(c), planCommand(c), consoleCommand(c), inviteCommand(c), machineCommand(c), statsCommand(c), controlCommand(c, s))
-	root.AddCommand(backupCommand(c), backupRestoreCommand(c), importCommand(c))
+	root.AddCommand(backupCommand(c), backupRestoreCommand(c), importCommand(c), replicateCommand(c))
 	root.AddCommand(workerCommand(c), blockCommand(c), repairCommand(c), metaCommand(c, s), sealCommand(c), jsonCommand(c))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return wrong(fmt.Errorf("%w: see %s --help", err, cmd.CommandPath()))

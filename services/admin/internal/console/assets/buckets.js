@@ -2,6 +2,7 @@
 import { el, fill, get, post, s3, xml, textOf, bytes, count, ago, form, confirm, change, attempt, table, tile, copy, named, size, plural } from './lib.js';
 import { go, link, may } from './app.js';
 import { icon } from './chart.js';
+import { replication } from './replication.js';
 import { browse } from './list.js';
 import { settings, documents, setting, open } from './settings.js';
 import { create as createKey, secret, label, rights } from './keys.js';
@@ -125,7 +126,7 @@ async function one(place, id, me) {
     el('div', { class: 'head' }, el('h1', {}, nameOf(b)), el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Unfinished uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    grants(b, id, again), configured(b, id, again), called(b, id, me, again));
+    grants(b, id, again), configured(b, id, again), replication(id), called(b, id, me, again));
 }
 
 // configured are the settings of a bucket. Where a change has consequences they are said first.
