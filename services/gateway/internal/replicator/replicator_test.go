@@ -1,0 +1,341 @@
+package replicator
+
+import (
+	"context"
+	"crypto/md5"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
+)
+
+// Real stores are the targets in tests/e2e. These tests reach what takes a million writes, a
+// week or an exact moment there.
+
+// shelf is a store without versions that keeps what it is sent in memory.
+type shelf struct {
+	mu      sync.Mutex
+	objects map[string]shelved
+	puts    int
+}
+
+type shelved struct {
+	Key, ETag string
+	Size      int
+	mark      string
+}
+
+func (s *shelf) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := strings.TrimPrefix(r.URL.Path, "/copy/")
+	switch o, there := s.objects[key]; {
+	case r.URL.Query().Has("list-type"):
+		var list struct {
+			XMLName  xml.Name `xml:"ListBucketResult"`
+			Contents []shelved
+		}
+		for _, key := range slices.Sorted(maps.Keys(s.objects)) {
+			list.Contents = append(list.Contents, s.objects[key])
+		}
+		xml.NewEncoder(w).Encode(list)
+	case r.Method == http.MethodGet:
+		w.WriteHeader(http.StatusNotImplemented)
+	case strings.Contains(key, ".hangar-probe"):
+		w.WriteHeader(http.StatusBadRequest)
+	case r.Method == http.MethodPut:
+		s.objects[key] = shelved{key, fmt.Sprintf("%x", md5.Sum(body)), len(body), r.Header.Get("X-Amz-Meta-" + markName)}
+		s.puts++
+	case there:
+		w.Header().Set("Content-Length", fmt.Sprint(o.Size))
+		w.Header().Set("X-Amz-Meta-"+markName, o.mark)
+	default:
+		w.WriteHeader(http.StatusNotFound)
+	}
+}
+
+func (s *shelf) holds() (keys string, puts int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Join(slices.Sorted(maps.Keys(s.objects)), " "), s.puts
+}
+
+// directory is a control state of one bucket.
+type directory struct{ b *control.Bucket }
+
+func (d directory) Bucket(object.BucketID) *control.Bucket { return d.b }
+func (d directory) Replicated() []*control.Bucket          { return []*control.Bucket{d.b} }
+func (directory) GlobalAliases(object.BucketID) []string   { return []string{"photos"} }
+
+// rig is a bucket with a target, and no gateway yet.
+type rig struct {
+	t      *testing.T
+	rows   *metatest.Rows
+	blocks *blocktest.Store
+	bucket atomic.Pointer[control.Bucket]
+	route  replication.Route
+	shelf  *shelf
+}
+
+var quiet = slog.New(slog.DiscardHandler)
+
+func newRig(t *testing.T) *rig {
+	g := &rig{t: t, rows: metatest.NewRows(), blocks: blocktest.NewStore(), shelf: &shelf{objects: map[string]shelved{}}}
+	server := httptest.NewServer(g.shelf)
+	t.Cleanup(server.Close)
+	r := control.Remote{ID: replication.NewID(nil), Name: "shelf", Endpoint: server.URL, Bucket: "copy", KeyID: "id", Secret: "secret", Round: 1}
+	b := &control.Bucket{ID: object.NewBucketID(), Remotes: []control.Remote{r}}
+	b.Replication = setting.Replication{{ID: "all", Destination: r.ARN()}}
+	g.bucket.Store(b)
+	g.route = replication.Route{Rows: g.rows, Bucket: b.ID, Target: r.ID}
+	return g
+}
+
+func (g *rig) replicator() *Replicator {
+	r := New(Options{Rows: g.rows, View: func() Directory { return directory{g.bucket.Load()} }, Log: quiet})
+	const moment = 5 * time.Millisecond
+	r.times.view, r.times.idle, r.times.busy, r.times.linger, r.times.renewal, r.times.gap = moment, moment, moment, 4*moment, 4*moment, moment
+	return r
+}
+
+func (g *rig) store(remotes objects.Remotes) *objects.Service {
+	return objects.New(g.rows, g.blocks, quiet, objects.Config{Remotes: remotes})
+}
+
+// run runs r until the test ends, and returns a store whose writes r hears of.
+func (g *rig) run(r *Replicator) *objects.Service {
+	ctx, cancel := context.WithCancel(g.t.Context())
+	var running sync.WaitGroup
+	store := g.store(r)
+	running.Go(func() { r.Run(ctx, store) })
+	g.t.Cleanup(func() { cancel(); running.Wait() })
+	return store
+}
+
+type text struct {
+	*strings.Reader
+	sum [16]byte
+}
+
+func (t text) MD5() [16]byte            { return t.sum }
+func (text) Checksum() objects.Checksum { return objects.Checksum{} }
+
+func (g *rig) put(store *objects.Service, keys ...string) {
+	g.t.Helper()
+	for _, key := range keys {
+		in := objects.PutInput{Location: objects.Location{Bucket: g.route.Bucket, Key: key}, Body: text{strings.NewReader(key), md5.Sum([]byte(key))}}
+		if _, err := store.Put(g.t.Context(), in); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+}
+
+func (g *rig) status() replication.Status {
+	g.t.Helper()
+	s, err := g.route.Status(g.t.Context(), 1)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return s
+}
+
+func (g *rig) await(what string, holds func() bool) {
+	g.t.Helper()
+	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			g.t.Fatalf("%s: never, with %+v", what, g.status())
+		}
+	}
+}
+
+// awaitRest waits until no gateway has anything left to do.
+func (g *rig) awaitRest() {
+	g.t.Helper()
+	g.await("rest", func() bool {
+		s := g.status()
+		return !s.Pending && s.Waiting.Changes == 0 && s.Gap.IsZero() && s.Holder == ""
+	})
+}
+
+func (g *rig) wantShelved(keys string, puts int) {
+	g.t.Helper()
+	if gotKeys, gotPuts := g.shelf.holds(); gotKeys != keys || gotPuts != puts {
+		g.t.Errorf("the target has %q after %d writes, want %q after %d", gotKeys, gotPuts, keys, puts)
+	}
+}
+
+// saveState writes the state as a gateway has left it.
+func (g *rig) saveState(s replication.State) {
+	g.t.Helper()
+	if err := g.route.Save(g.t.Context(), s, func(*replication.State) bool { return true }); err != nil {
+		g.t.Fatal(err)
+	}
+}
+
+func comparedAt(ended time.Time) replication.State {
+	return replication.State{Mode: replication.Latest, Round: 1, Compared: &replication.Comparison{Round: 1, Mode: replication.Latest, Ended: ended}}
+}
+
+func TestAComparisonMakesGoodForAFullOutbox(t *testing.T) {
+	g := newRig(t)
+	g.saveState(comparedAt(time.Now()))
+	r := g.replicator()
+	g.put(g.store(r), "noted")
+	if meter := (&outbox.Meter{Rows: g.rows, Most: 1}); !meter.Full(t.Context(), g.route.Bucket, g.route.Waiting().Reader) || g.status().Gap.IsZero() {
+		t.Fatal("the outbox has no gap")
+	}
+	g.put(g.store(nil), "left-out")
+	g.run(r)
+	g.awaitRest()
+	g.wantShelved("left-out noted", 2)
+}
+
+func TestBucketsAreComparedEachWeek(t *testing.T) {
+	g := newRig(t)
+	g.saveState(comparedAt(time.Now().Add(-6 * 24 * time.Hour)))
+	g.put(g.store(nil), "unnoted")
+	g.put(g.run(g.replicator()), "noted")
+	g.awaitRest()
+	g.wantShelved("noted", 1)
+	g.saveState(comparedAt(time.Now().Add(-8 * 24 * time.Hour)))
+	g.await("a comparison", func() bool { return time.Since(g.status().Compared.Ended) < time.Hour })
+	g.wantShelved("noted unnoted", 2)
+}
+
+func TestOneGatewayCopiesAtATime(t *testing.T) {
+	g := newRig(t)
+	stores := []*objects.Service{g.run(g.replicator()), g.run(g.replicator()), g.run(g.replicator())}
+	var keys []string
+	for i := range 60 {
+		keys = append(keys, fmt.Sprintf("%02d", i))
+		if g.put(stores[i%3], keys[i]); i%10 == 0 {
+			g.awaitRest()
+		}
+	}
+	g.awaitRest()
+	g.wantShelved(strings.Join(keys, " "), len(keys))
+}
+
+func TestTheLeaseOfADeadGatewayEnds(t *testing.T) {
+	g := newRig(t)
+	const lease = 300 * time.Millisecond
+	g.saveState(replication.State{Holder: "dead", Rest: lease})
+	began := time.Now()
+	g.put(g.run(g.replicator()), "a")
+	g.await("a copy", func() bool { keys, _ := g.shelf.holds(); return keys == "a" })
+	if took := time.Since(began); took < lease {
+		t.Errorf("the lease was taken after %v", took)
+	}
+}
+
+// lateRemotes learns of the target only after a write has begun.
+type lateRemotes struct {
+	*Replicator
+	asked bool
+}
+
+func (l *lateRemotes) Of(b object.BucketID, key string) []string {
+	if !l.asked {
+		l.asked = true
+		return nil
+	}
+	return l.Replicator.Of(b, key)
+}
+
+func TestAWriteUnderWayIsNotedForANewTarget(t *testing.T) {
+	g := newRig(t)
+	g.put(g.store(&lateRemotes{Replicator: g.replicator()}), "abc")
+	if w := g.status().Waiting; w.Changes != 1 || w.Bytes != 3 {
+		t.Errorf("%+v", w)
+	}
+}
+
+func TestARemovedTargetLeavesNoRows(t *testing.T) {
+	g := newRig(t)
+	state := comparedAt(time.Now())
+	state.Holder, state.Rest = "another", time.Hour
+	g.saveState(state)
+	r := g.replicator()
+	g.put(g.run(r), "a", "b")
+	if err := g.route.Refuse(t.Context(), "c", replication.Change{Kind: replication.Made}, "why"); err != nil {
+		t.Fatal(err)
+	}
+	couriers := func() int { r.mu.Lock(); defer r.mu.Unlock(); return len(r.couriers) }
+	g.await("a courier", func() bool { return couriers() == 1 })
+	g.bucket.Store(&control.Bucket{ID: g.route.Bucket})
+	g.await("no courier", func() bool { return couriers() == 0 })
+	for _, q := range []*outbox.Queue{g.route.Waiting(), g.route.Refused()} {
+		page, err := g.rows.Scan(t.Context(), metaapi.Range{Table: metaapi.OutboxOf(q.Reader), Bucket: q.Bucket, Limit: 10})
+		if err != nil || len(page.Entries) > 0 {
+			t.Errorf("%s has %v, %v", q.Reader, page.Entries, err)
+		}
+	}
+}
+
+func TestTransfersShareTheRateOfTheHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // whose time begins at midnight
+		rate, err := allowance.ParseRate("8Mbit", []string{"01-02=80Mbit", "02-03=0"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := newShift(&courier{r: New(Options{})}, &order{remote: control.Remote{Limit: allowance.Line{Send: rate}}}, replication.State{})
+		for _, want := range []time.Duration{4 * time.Second, 400 * time.Millisecond, 0} {
+			began := time.Now()
+			var sending sync.WaitGroup
+			for range 4 {
+				sending.Go(func() {
+					if _, err := io.Copy(io.Discard, s.paced(t.Context(), strings.NewReader(strings.Repeat("x", 1_000_000)))); (err != nil) != (want == 0) {
+						t.Errorf("at %v: %v", began, err)
+					}
+				})
+			}
+			if sending.Wait(); time.Since(began) > want || time.Since(began) < want-savedFor-time.Millisecond {
+				t.Errorf("at %v 4 MB took %v, want %v", began, time.Since(began), want)
+			}
+			time.Sleep(time.Hour)
+		}
+	})
+}
+
+func TestLocksAreNeverWeakened(t *testing.T) {
+	soon, late := time.Now().Add(time.Hour), time.Now().Add(2*time.Hour)
+	for _, c := range []struct {
+		ours       objects.Retention
+		have, want remote.Lock
+	}{
+		{objects.Retention{Mode: objects.Governance, Until: late}, remote.Lock{Mode: governance, Until: soon}, remote.Lock{Mode: governance, Until: late}},
+		{objects.Retention{Mode: objects.Governance, Until: soon}, remote.Lock{Mode: governance, Until: late}, remote.Lock{}},
+		{objects.Retention{Mode: objects.Governance, Until: late}, remote.Lock{Mode: compliance, Until: soon}, remote.Lock{Mode: compliance, Until: late}},
+		{objects.Retention{Mode: objects.Compliance, Until: soon}, remote.Lock{Mode: governance, Until: late}, remote.Lock{Mode: compliance, Until: late}},
+		{objects.Retention{Mode: objects.Compliance, Until: time.Now().Add(-time.Hour)}, remote.Lock{}, remote.Lock{}},
+		{objects.Retention{}, remote.Lock{Mode: governance, Until: late, Hold: holdOn}, remote.Lock{}},
+	} {
+		o := &objects.Original{}
+		if o.Retention = c.ours; missingLock(o, c.have) != c.want {
+			t.Errorf("%v over %v: %v, want %v", c.ours, c.have, missingLock(o, c.have), c.want)
+		}
+	}
+}

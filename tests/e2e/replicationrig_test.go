@@ -1,0 +1,334 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// side is one of the two buckets of a replication.
+type side struct {
+	t   *testing.T
+	ctx context.Context
+	*s3.Client
+	bucket string
+	// admin is the address of the Admin API, if the store is a Hangar.
+	admin string
+}
+
+// How the bucket of a side is made.
+const (
+	withoutVersions = iota
+	withVersions
+	withLocks
+)
+
+func newSide(t *testing.T, c *s3.Client, admin, bucket string, kind int) *side {
+	t.Helper()
+	s := &side{t, testContext(t, 8*time.Minute), c, bucket, admin}
+	_, err := c.CreateBucket(s.ctx, &s3.CreateBucketInput{Bucket: &bucket, ObjectLockEnabledForBucket: aws.Bool(kind == withLocks)})
+	must(t, err)
+	if kind == withVersions {
+		s.keepVersions()
+	}
+	return s
+}
+
+func sideOn(t *testing.T, s *harness.Server, bucket string, kind int) *side {
+	t.Helper()
+	return newSide(t, harness.SDK(s.S3), s.Admin, bucket, kind)
+}
+
+func (s *side) keepVersions() {
+	s.t.Helper()
+	on := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
+	_, err := s.PutBucketVersioning(s.ctx, &s3.PutBucketVersioningInput{Bucket: &s.bucket, VersioningConfiguration: on})
+	must(s.t, err)
+}
+
+func (s *side) endpoint() string { return *s.Options().BaseEndpoint }
+
+func (s *side) put(key, body string, more ...func(*s3.PutObjectInput)) (version *string) {
+	s.t.Helper()
+	in := &s3.PutObjectInput{Bucket: &s.bucket, Key: &key, Body: strings.NewReader(body), ContentType: aws.String("text/plain")}
+	for _, f := range more {
+		f(in)
+	}
+	out, err := s.PutObject(s.ctx, in)
+	must(s.t, err)
+	return out.VersionId
+}
+
+// putParts uploads so many parts of 5 MiB and a short one, with gaps between their numbers.
+func (s *side) putParts(key string, parts int) {
+	s.t.Helper()
+	up, err := s.CreateMultipartUpload(s.ctx, &s3.CreateMultipartUploadInput{
+		Bucket: &s.bucket, Key: &key, ContentType: aws.String("video/mp4"), Tagging: aws.String("cut=yes"), Metadata: map[string]string{"camera": "old"},
+	})
+	must(s.t, err)
+	var done []types.CompletedPart
+	for i := range parts + 1 {
+		number, body := aws.Int32(int32(2*i+1)), content(uint64(i), 5<<20)
+		if i == parts {
+			body = body[:1000]
+		}
+		out, err := s.UploadPart(s.ctx, &s3.UploadPartInput{Bucket: &s.bucket, Key: &key, UploadId: up.UploadId, PartNumber: number, Body: bytes.NewReader(body)})
+		must(s.t, err)
+		done = append(done, types.CompletedPart{ETag: out.ETag, PartNumber: number})
+	}
+	_, err = s.CompleteMultipartUpload(s.ctx, &s3.CompleteMultipartUploadInput{
+		Bucket: &s.bucket, Key: &key, UploadId: up.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: done},
+	})
+	must(s.t, err)
+}
+
+func (s *side) remove(key string, version *string) (marker *string) {
+	s.t.Helper()
+	out, err := s.DeleteObject(s.ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: &key, VersionId: version})
+	must(s.t, err)
+	return out.VersionId
+}
+
+// tag sets the tag "state", or removes all tags.
+func (s *side) tag(key string, version *string, state string) {
+	s.t.Helper()
+	var err error
+	if state == "" {
+		_, err = s.DeleteObjectTagging(s.ctx, &s3.DeleteObjectTaggingInput{Bucket: &s.bucket, Key: &key, VersionId: version})
+	} else {
+		tags := &types.Tagging{TagSet: []types.Tag{{Key: aws.String("state"), Value: &state}}}
+		_, err = s.PutObjectTagging(s.ctx, &s3.PutObjectTaggingInput{Bucket: &s.bucket, Key: &key, VersionId: version, Tagging: tags})
+	}
+	must(s.t, err)
+}
+
+func (s *side) hold(key string, version *string, status types.ObjectLockLegalHoldStatus) {
+	s.t.Helper()
+	_, err := s.PutObjectLegalHold(s.ctx, &s3.PutObjectLegalHoldInput{Bucket: &s.bucket, Key: &key, VersionId: version, LegalHold: &types.ObjectLockLegalHold{Status: status}})
+	must(s.t, err)
+}
+
+func (s *side) retain(key string, version *string, d time.Duration) {
+	s.t.Helper()
+	r := &types.ObjectLockRetention{Mode: types.ObjectLockRetentionModeGovernance, RetainUntilDate: aws.Time(time.Now().Add(d).Truncate(time.Second))}
+	_, err := s.PutObjectRetention(s.ctx, &s3.PutObjectRetentionInput{Bucket: &s.bucket, Key: &key, VersionId: version, Retention: r})
+	must(s.t, err)
+}
+
+// inventory says all that clients can know of the versions in the bucket, with or without ids and
+// times. Versions are in the order of the listing; delete markers come behind them.
+func (s *side) inventory(ids bool) string {
+	s.t.Helper()
+	var versions, markers []string
+	name := func(key, id *string, latest *bool, modified *time.Time) string {
+		if !ids {
+			return fmt.Sprintf("%q %v", *key, *latest)
+		}
+		return fmt.Sprintf("%q %v %s %d", *key, *latest, strings.ReplaceAll(*id, "-", ""), modified.Unix())
+	}
+	for pages := s3.NewListObjectVersionsPaginator(s, &s3.ListObjectVersionsInput{Bucket: &s.bucket}); pages.HasMorePages(); {
+		page, err := pages.NextPage(s.ctx)
+		must(s.t, err)
+		for _, v := range page.Versions {
+			versions = append(versions, name(v.Key, v.VersionId, v.IsLatest, v.LastModified)+" "+s.describe(v.Key, v.VersionId))
+		}
+		for _, m := range page.DeleteMarkers {
+			markers = append(markers, name(m.Key, m.VersionId, m.IsLatest, m.LastModified)+" deleted")
+		}
+	}
+	return strings.Join(slices.Concat(versions, markers), "\n")
+}
+
+func (s *side) describe(key, version *string) string {
+	o, err := s.GetObject(s.ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: key, VersionId: version})
+	if err != nil {
+		return code(err)
+	}
+	defer o.Body.Close()
+	body, err := io.ReadAll(o.Body)
+	must(s.t, err)
+	var tags []string
+	if aws.ToInt32(o.TagCount) > 0 {
+		out, err := s.GetObjectTagging(s.ctx, &s3.GetObjectTaggingInput{Bucket: &s.bucket, Key: key, VersionId: version})
+		must(s.t, err)
+		for _, tag := range out.TagSet {
+			tags = append(tags, *tag.Key+"="+*tag.Value)
+		}
+		slices.Sort(tags)
+	}
+	delete(o.Metadata, "hangar-version")
+	return fmt.Sprintf("%x %s %s %s %v %v %s %d %v", md5.Sum(body), *o.ETag, aws.ToString(o.ContentType), aws.ToString(o.CacheControl), o.Metadata, tags,
+		o.ObjectLockMode, aws.ToTime(o.ObjectLockRetainUntilDate).Unix(), o.ObjectLockLegalHoldStatus == types.ObjectLockLegalHoldStatusOn)
+}
+
+// keys lists the current objects.
+func (s *side) keys() string {
+	s.t.Helper()
+	out, err := s.ListObjectsV2(s.ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket})
+	must(s.t, err)
+	var keys []string
+	for _, o := range out.Contents {
+		keys = append(keys, *o.Key)
+	}
+	return strings.Join(keys, " ")
+}
+
+// try runs hangar replicate COMMAND BUCKET ARGS with a key of the other store.
+func (s *side) try(key aws.Credentials, command string, args ...string) (string, error) {
+	s.t.Helper()
+	env := []string{
+		"HANGAR_ADMIN_ENDPOINT=" + s.admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
+		"AWS_ACCESS_KEY_ID=" + key.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + key.SecretAccessKey, "AWS_SESSION_TOKEN=",
+	}
+	out, err := harness.TryCommand(s.t, env, harness.Bin(s.t, "hangar"), append([]string{"replicate", command, s.bucket}, args...)...)
+	if err != nil {
+		out += err.Error()
+	}
+	return out, err
+}
+
+// says runs such a command, which has to succeed and to say a text.
+func (s *side) says(text, command string, args ...string) {
+	s.t.Helper()
+	if out, err := s.try(aws.Credentials{}, command, args...); err != nil || !strings.Contains(out, text) {
+		s.t.Fatalf("hangar replicate %s %v does not say %q:\n%s", command, args, text, out)
+	}
+}
+
+func (s *side) key() aws.Credentials {
+	key, err := s.Options().Credentials.Retrieve(s.ctx)
+	must(s.t, err)
+	return key
+}
+
+// replicate has the bucket copied to another one, over a line of its own.
+func (s *side) replicate(to *side, args ...string) *wire {
+	s.t.Helper()
+	w := newWire(s.t, to.endpoint())
+	s.replicateOver(w, to, args...)
+	return w
+}
+
+func (s *side) replicateOver(w *wire, to *side, args ...string) {
+	s.t.Helper()
+	if out, err := s.try(to.key(), "add", append([]string{w.URL + "/" + to.bucket}, args...)...); err != nil {
+		s.t.Fatal(out)
+	}
+}
+
+// targetStatus is what the tests look at of GetReplicationStatus.
+type targetStatus struct {
+	State, Mode, Problem          string
+	Waiting, BehindBytes, Refused int64
+	BehindSeconds, CopiedVersions int64
+	Target                        struct {
+		ARN           string
+		GlobalAliases []string
+	}
+}
+
+// await waits until the status of the bucket's only target is as wanted.
+func (s *side) await(what string, wanted func(targetStatus) bool) (status targetStatus) {
+	s.t.Helper()
+	var raw json.RawMessage
+	for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) { // other processes
+		var all struct{ Targets []targetStatus }
+		if harness.AdminCall(s.admin, http.MethodGet, "/v2/GetReplicationStatus", nil, &raw) != nil || json.Unmarshal(raw, &all) != nil {
+			continue
+		}
+		for _, status := range all.Targets {
+			if slices.Contains(status.Target.GlobalAliases, s.bucket) && wanted(status) {
+				return status
+			}
+		}
+	}
+	s.t.Fatalf("the target of %s is not %s: %s", s.bucket, what, raw)
+	return status
+}
+
+func (s *side) awaitState(state string) targetStatus {
+	s.t.Helper()
+	return s.await(state, func(status targetStatus) bool { return status.State == state })
+}
+
+// agree waits until the status says that the target is current, and holds the target to that.
+func (s *side) agree(to *side, ids bool, when string) {
+	s.t.Helper()
+	s.awaitState("current")
+	if ours, theirs := s.inventory(ids), to.inventory(ids); ours != theirs {
+		s.t.Fatalf("%s the bucket has\n%s\nand its target\n%s", when, ours, theirs)
+	}
+}
+
+// wire is the line to a store.
+type wire struct {
+	*httptest.Server
+	// trouble sees each request first, and reports whether it has dealt with the request.
+	trouble atomic.Pointer[func(http.ResponseWriter, *http.Request) bool]
+	// plain makes the store look like Amazon's, which takes no replicas.
+	plain atomic.Bool
+	// writes counts the requests that changed something.
+	writes atomic.Int64
+}
+
+func newWire(t *testing.T, to string) *wire {
+	store, err := url.Parse(to)
+	must(t, err)
+	w := &wire{}
+	proxy := &httputil.ReverseProxy{
+		Rewrite:  func(r *httputil.ProxyRequest) { r.SetURL(store); r.Out.Host = r.In.Host },
+		ErrorLog: log.New(io.Discard, "", 0),
+		ModifyResponse: func(r *http.Response) error {
+			if r.Header.Set("Server", "proxy"); r.StatusCode < 300 && r.Request.Method != http.MethodGet && r.Request.Method != http.MethodHead {
+				w.writes.Add(1)
+			}
+			return nil
+		},
+	}
+	w.Server = httptest.NewServer(http.HandlerFunc(func(to http.ResponseWriter, r *http.Request) {
+		if trouble := w.trouble.Load(); trouble != nil && (*trouble)(to, r) {
+			return
+		}
+		if w.plain.Load() && r.Header.Get("X-Minio-Source-Replication-Request") != "" {
+			refuseWith(to, http.StatusBadRequest, "InvalidArgument")
+			return
+		}
+		proxy.ServeHTTP(to, r)
+	}))
+	t.Cleanup(func() { w.CloseClientConnections(); w.Close() })
+	return w
+}
+
+func refuseWith(w http.ResponseWriter, status int, code string) {
+	w.WriteHeader(status)
+	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>So says the test.</Message></Error>", code)
+}
+
+func (w *wire) disturb(trouble func(http.ResponseWriter, *http.Request) bool) {
+	w.trouble.Store(&trouble)
+}
+
+func (w *wire) cut() {
+	w.disturb(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
+}
+
+func (w *wire) join() { w.trouble.Store(nil) }

@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+func refusesWrongTargets(t *testing.T, from, to *side) {
+	var followed atomic.Bool
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { followed.Store(true) }))
+	defer elsewhere.Close()
+	redirecting := httptest.NewServer(http.RedirectHandler(elsewhere.URL, http.StatusTemporaryRedirect))
+	defer redirecting.Close()
+	key, good, dead := to.key(), to.endpoint()+"/"+to.bucket, newWire(t, to.endpoint())
+	dead.cut()
+	for _, c := range []struct {
+		key       aws.Credentials
+		url, want string
+	}{
+		{aws.Credentials{}, good, "set AWS_ACCESS_KEY_ID"},
+		{aws.Credentials{AccessKeyID: key.AccessKeyID, SecretAccessKey: "not-the-secret"}, good, "SignatureDoesNotMatch"},
+		{key, to.endpoint() + "/missing", "NoSuchBucket"},
+		{key, to.endpoint(), "is written like"},
+		{key, strings.Replace(good, "://", "://id:not-the-secret@", 1), "without a key in it"},
+		{key, dead.URL + "/bucket", "cannot be reached"},
+		{key, redirecting.URL + "/bucket", "redirect (307), which is not followed"},
+		{key, from.endpoint() + "/" + from.bucket, "replicates back"},
+	} {
+		out, err := from.try(c.key, "add", c.url)
+		if c.want == "replicates back" && err == nil { // a bucket has no rule yet when it is tried
+			out = from.awaitState("blocked").Problem
+			from.says("no longer", "remove", "--yes")
+		} else if err == nil {
+			t.Errorf("the target %s is taken", c.url)
+		}
+		if !strings.Contains(out, c.want) || strings.Contains(out, "not-the-secret") {
+			t.Errorf("of the target %s it is not said %q, or a secret is: %s", c.url, c.want, out)
+		}
+	}
+	if followed.Load() {
+		t.Error("a redirect was followed")
+	}
+	from.replicate(to)
+	if out, err := to.try(from.key(), "add", from.endpoint()+"/"+from.bucket); err == nil || !strings.Contains(out, "loses writes") {
+		t.Errorf("both ways without versions: %s", out)
+	}
+	for _, command := range [][]string{{"replicate", "list"}, {"replicate", "status"}, {"bucket", "info"}} {
+		env := []string{"HANGAR_ADMIN_ENDPOINT=" + from.admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
+		if out := harness.Command(t, env, harness.Bin(t, "hangar"), append(command, from.bucket, "--json")...); strings.Contains(out, key.SecretAccessKey) {
+			t.Errorf("hangar %v shows the secret", command)
+		}
+	}
+}
+
+// waitsForTheTarget has a target hang, be full and lose its key, while clients write.
+func waitsForTheTarget(t *testing.T, from, to *side) {
+	w := from.replicate(to)
+	from.awaitState("current")
+	hanging, release := make(chan struct{}, 1000), make(chan struct{})
+	w.disturb(func(_ http.ResponseWriter, r *http.Request) bool {
+		hanging <- struct{}{}
+		select {
+		case <-release:
+		case <-r.Context().Done():
+		}
+		return false
+	})
+	from.put("first", "12345")
+	<-hanging
+	for i := range 20 {
+		from.put(fmt.Sprint(i), "12345")
+	}
+	if status := from.await("behind", func(s targetStatus) bool { return s.BehindSeconds > 0 }); status.Waiting != 21 || status.BehindBytes != 105 {
+		t.Errorf("while the target hangs: %+v", status)
+	}
+	w.join()
+	close(release)
+	from.agree(to, true, "after the target hung")
+
+	quota := func(bytes string) {
+		env := []string{"HANGAR_ADMIN_ENDPOINT=" + to.admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
+		harness.Command(t, env, harness.Bin(t, "hangar"), "bucket", "set-quotas", to.bucket, "--max-size", bytes)
+	}
+	blocked := func(why string) {
+		t.Helper()
+		from.await("blocked: "+why, func(s targetStatus) bool { return s.State == "blocked" && strings.Contains(s.Problem, why) })
+	}
+	quota("1000")
+	from.put("large", string(content(1, 5000)))
+	blocked("the target is full")
+	w.disturb(func(w http.ResponseWriter, _ *http.Request) bool {
+		refuseWith(w, http.StatusForbidden, "InvalidAccessKeyId")
+		return true
+	})
+	blocked("InvalidAccessKeyId")
+	if out, err := from.try(aws.Credentials{}, "compare"); err == nil || !strings.Contains(out, "InvalidAccessKeyId") {
+		t.Errorf("compare says %s", out)
+	}
+	quota("none")
+	w.join()
+	from.agree(to, true, "after the target was full")
+}
+
+func goesOnWithParts(t *testing.T, from, to *side) {
+	w := from.replicate(to)
+	var firsts atomic.Int64
+	var cut atomic.Bool
+	w.disturb(func(_ http.ResponseWriter, r *http.Request) bool {
+		switch part := r.URL.Query().Get("partNumber"); {
+		case part == "1":
+			firsts.Add(1)
+		case cut.Load(), part == "2":
+			cut.Store(true)
+			panic(http.ErrAbortHandler)
+		}
+		return false
+	})
+	from.putParts("film", 2)
+	from.awaitState("blocked")
+	w.disturb(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Query().Get("partNumber") == "1" {
+			firsts.Add(1)
+		}
+		return false
+	})
+	from.agree(to, true, "after the line was cut")
+	left, err := to.ListMultipartUploads(to.ctx, &s3.ListMultipartUploadsInput{Bucket: &to.bucket})
+	if must(t, err); firsts.Load() != 1 || len(left.Uploads) > 0 {
+		t.Errorf("the first part was sent %d times, and %d uploads are left", firsts.Load(), len(left.Uploads))
+	}
+}
+
+func keepsToTheLimit(t *testing.T, from, to *side) {
+	hour := time.Now().UTC().Hour()
+	from.put("large", string(content(1, 500_000)))
+	from.replicate(to, "--hours", fmt.Sprintf("%02d-%02d=0", hour, (hour+2)%24), "--time-zone", "UTC")
+	if from.awaitState("paused"); to.keys() != "" {
+		t.Error("something is sent at an hour when nothing may be")
+	}
+	began := time.Now()
+	from.says("at most 2 Mbit/s", "limit", "2Mbit")
+	from.awaitState("current")
+	if took := time.Since(began); took < 1800*time.Millisecond {
+		t.Errorf("4 Mbit took %v at 2 Mbit/s", took)
+	}
+	from.agree(to, true, "under a limit")
+}
+
+func TestConsoleReplicates(t *testing.T) {
+	s := sharedServer(t)
+	from, to := sideOn(t, s, "console-original", withVersions), sideOn(t, s, "console-copy", withVersions)
+	from.put("file", "text")
+	p := openConsole(t, s)
+	p.script(`location.hash = '#/buckets/` + bucketID(t, s, from.bucket) + `'`)
+	p.press("Replicate to another store")
+	p.shows("Bucket of the other store")
+	p.script(fmt.Sprintf(`const [url, key, secret] = document.querySelectorAll('dialog input'); url.value = %q; key.value = %q; secret.value = %q`,
+		s.S3+"/"+to.bucket, harness.AccessKey, harness.SecretKey))
+	p.press("Replicate")
+	p.shows("keeps every version")
+	from.agree(to, true, "after the console's order")
+	p.press("End")
+	p.shows("The copies there stay")
+	p.press("End")
+	p.shows("The bucket is not copied to another store")
+}
