@@ -63,10 +63,10 @@ func replicatesByMC(t *testing.T, from, to *side, home string) {
 	ours := "hangar/" + from.bucket
 	mc("Added", "alias set hangar "+from.endpoint()+" root password")
 	mc("Added", "alias set minio "+to.endpoint()+" minioadmin minioadmin")
-	mc("Added", "admin user add hangar owner owner-secret")
-	mc("Attached", "admin policy attach hangar readwrite --user owner")
-	mc("Added", "alias set owner "+from.endpoint()+" owner owner-secret")
-	mc("!Access Denied", "replicate add owner/"+from.bucket+" --remote-bucket "+remote(to))
+	mc("Added", "admin user add hangar app app-secret")
+	mc("Attached", "admin policy attach hangar readwrite --user app")
+	mc("Added", "alias set app "+from.endpoint()+" app app-secret")
+	mc("!Access Denied", "replicate add app/"+from.bucket+" --remote-bucket "+remote(to))
 
 	from.put("before-versions", "0")
 	from.keepVersions()

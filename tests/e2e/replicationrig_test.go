@@ -274,8 +274,11 @@ func (s *side) awaitState(state string) targetStatus {
 func (s *side) agree(to *side, ids bool, when string) {
 	s.t.Helper()
 	s.awaitState("current")
-	if ours, theirs := s.inventory(ids), to.inventory(ids); ours != theirs {
-		s.t.Fatalf("%s the bucket has\n%s\nand its target\n%s", when, ours, theirs)
+	ours, theirs := strings.Split(s.inventory(ids)+"\nthe end", "\n"), strings.Split(to.inventory(ids)+"\nthe end", "\n")
+	for i := range min(len(ours), len(theirs)) {
+		if ours[i] != theirs[i] {
+			s.t.Fatalf("%s the bucket has\n%s\nwhere its target has\n%s", when, ours[i], theirs[i])
+		}
 	}
 }
 
@@ -298,6 +301,9 @@ func newWire(t *testing.T, to string) *wire {
 		Rewrite:  func(r *httputil.ProxyRequest) { r.SetURL(store); r.Out.Host = r.In.Host },
 		ErrorLog: log.New(io.Discard, "", 0),
 		ModifyResponse: func(r *http.Response) error {
+			if w.plain.Load() {
+				r.Header.Del("X-Amz-Id-2")
+			}
 			if r.Header.Set("Server", "proxy"); r.StatusCode < 300 && r.Request.Method != http.MethodGet && r.Request.Method != http.MethodHead {
 				w.writes.Add(1)
 			}

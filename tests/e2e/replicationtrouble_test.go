@@ -95,7 +95,7 @@ func waitsForTheTarget(t *testing.T, from, to *side) {
 		t.Helper()
 		from.await("blocked: "+why, func(s targetStatus) bool { return s.State == "blocked" && strings.Contains(s.Problem, why) })
 	}
-	quota("1000")
+	quota("1kB")
 	from.put("large", string(content(1, 5000)))
 	blocked("the target is full")
 	w.disturb(func(w http.ResponseWriter, _ *http.Request) bool {

@@ -58,17 +58,17 @@ func Locate(ctx context.Context, a Address) (string, error) {
 func (b *Bucket) Greet(ctx context.Context, prefix string) (can Abilities, err error) {
 	ctx, cancel := context.WithTimeout(ctx, GreetTimeout)
 	defer cancel()
-	hangar := false
+	hangar := false // by a field that proxies leave alone, unlike Server
 	versioning, err := ask(ctx, b.client.GetBucketVersioning, &s3.GetBucketVersioningInput{Bucket: b.name})
 	if err == nil {
-		can.Versions, hangar = versioning.Status == types.BucketVersioningStatusEnabled, header(versioning.ResultMetadata).Get("Server") == "Hangar"
+		can.Versions, hangar = versioning.Status == types.BucketVersioningStatusEnabled, header(versioning.ResultMetadata).Get("X-Amz-Id-2") == "hangar"
 	} else if s := answered(err).Status; s != http.StatusNotImplemented && s != http.StatusMethodNotAllowed {
 		return can, err
 	}
 	if can.Replicas, err = b.probe(ctx, prefix, can.Versions); err != nil {
 		return can, err
 	}
-	if hangar && can.Versions && !can.Replicas {
+	if b.uuids.Store(can.Replicas && !hangar); hangar && can.Versions && !can.Replicas {
 		return can, &Error{text: "the target is a Hangar that takes no replicas yet: upgrade all of its processes"}
 	}
 	rules, err := ask(ctx, b.client.GetBucketReplication, &s3.GetBucketReplicationInput{Bucket: b.name})

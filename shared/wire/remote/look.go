@@ -37,7 +37,7 @@ type Head struct {
 func (b *Bucket) Head(ctx context.Context, key, versionID string) (*Head, error) {
 	// MinIO would answer for the stores to which it replicates.
 	here := with(http.Header{"X-Minio-Source-Proxy-Request": {"false"}}, "")
-	out, err := ask(ctx, b.client.HeadObject, &s3.HeadObjectInput{Bucket: b.name, Key: &key, VersionId: named(versionID)}, here)
+	out, err := ask(ctx, b.client.HeadObject, &s3.HeadObjectInput{Bucket: b.name, Key: &key, VersionId: b.version(versionID)}, here)
 	switch {
 	case absent(err):
 		return nil, nil
@@ -59,7 +59,7 @@ func bare(etag *string) string { return strings.Trim(aws.ToString(etag), `"`) }
 
 // Tags reads the tags of a version. A store that knows no tags has none.
 func (b *Bucket) Tags(ctx context.Context, key, versionID string) (map[string]string, error) {
-	out, err := ask(ctx, b.client.GetObjectTagging, &s3.GetObjectTaggingInput{Bucket: b.name, Key: &key, VersionId: named(versionID)})
+	out, err := ask(ctx, b.client.GetObjectTagging, &s3.GetObjectTaggingInput{Bucket: b.name, Key: &key, VersionId: b.version(versionID)})
 	if answered(err).Status == http.StatusNotImplemented {
 		return nil, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -49,6 +50,8 @@ type Bucket struct {
 	name      *string
 	client    *s3.Client
 	transport *http.Transport
+	// uuids says that the store takes replicas, and is no Hangar. Greet finds that out.
+	uuids atomic.Bool
 }
 
 // Open returns a bucket without asking its store anything. Errors: Invalid.
@@ -117,10 +120,24 @@ func ask[In, Out any](ctx context.Context, do func(context.Context, In, ...func(
 	return out, explain(err)
 }
 
-// named is the id of a version as requests take it: nil for the latest version.
-func named(versionID string) *string {
-	if versionID == "" {
+// spell writes the id of a version as the store needs it. MinIO takes Hangar's 32 digits for a
+// UUID and acknowledges the write, but then cannot find the content of small objects: it must be
+// given the hyphens.
+func (b *Bucket) spell(id string) string {
+	const digits = 32
+	if len(id) != digits || !b.uuids.Load() {
+		return id
+	}
+	return id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]
+}
+
+// version is the id of a version as requests take it: nil for the latest version.
+func (b *Bucket) version(id string) *string { return named(b.spell(id)) }
+
+// named is a parameter that is left out if it is empty.
+func named(text string) *string {
+	if text == "" {
 		return nil
 	}
-	return &versionID
+	return &text
 }

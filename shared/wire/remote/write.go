@@ -70,7 +70,7 @@ func (b *Bucket) Put(ctx context.Context, o *Object, c Content) error {
 	h := o.header()
 	maps.Copy(h, o.Checksum)
 	in := &s3.PutObjectInput{Bucket: b.name, Key: &o.Key, Body: body, ContentLength: &c.Size, ContentMD5: c.digest()}
-	_, err := b.client.PutObject(ctx, in, streaming, with(h, o.Replica.id()))
+	_, err := b.client.PutObject(ctx, in, streaming, with(h, b.spell(o.Replica.id())))
 	return explain(err)
 }
 
@@ -79,7 +79,7 @@ func WrongDigest(err error) bool { return answered(err).Code == "BadDigest" }
 
 // Begin begins an upload in parts and returns its id.
 func (b *Bucket) Begin(ctx context.Context, o *Object) (string, error) {
-	out, err := ask(ctx, b.client.CreateMultipartUpload, &s3.CreateMultipartUploadInput{Bucket: b.name, Key: &o.Key}, with(o.header(), o.Replica.id()))
+	out, err := ask(ctx, b.client.CreateMultipartUpload, &s3.CreateMultipartUploadInput{Bucket: b.name, Key: &o.Key}, with(o.header(), b.spell(o.Replica.id())))
 	if err != nil {
 		return "", err
 	}
@@ -163,7 +163,7 @@ func (b *Bucket) Mark(ctx context.Context, key string, r *Replica) error {
 }
 
 func (b *Bucket) delete(ctx context.Context, key, versionID string, h http.Header) error {
-	_, err := ask(ctx, b.client.DeleteObject, &s3.DeleteObjectInput{Bucket: b.name, Key: &key, VersionId: named(versionID)}, with(h, ""))
+	_, err := ask(ctx, b.client.DeleteObject, &s3.DeleteObjectInput{Bucket: b.name, Key: &key, VersionId: b.version(versionID)}, with(h, ""))
 	if absent(err) {
 		return nil
 	}
@@ -172,23 +172,23 @@ func (b *Bucket) delete(ctx context.Context, key, versionID string, h http.Heade
 
 // AlterReplica offers a replica the tags and locks of o. The store keeps what it changed later.
 func (b *Bucket) AlterReplica(ctx context.Context, o *Object) error {
-	source := *b.name + "/" + strings.ReplaceAll(url.QueryEscape(o.Key), "+", "%20") + "?versionId=" + url.QueryEscape(o.Replica.ID)
+	source := *b.name + "/" + strings.ReplaceAll(url.QueryEscape(o.Key), "+", "%20") + "?versionId=" + url.QueryEscape(b.spell(o.Replica.ID))
 	in := &s3.CopyObjectInput{Bucket: b.name, Key: &o.Key, CopySource: &source, TaggingDirective: types.TaggingDirectiveReplace}
-	_, err := ask(ctx, b.client.CopyObject, in, with(o.header(), o.Replica.ID))
+	_, err := ask(ctx, b.client.CopyObject, in, with(o.header(), b.spell(o.Replica.ID)))
 	return err
 }
 
 // SetTags replaces the tags of a version.
 func (b *Bucket) SetTags(ctx context.Context, key, versionID string, tags map[string]string) error {
 	if len(tags) == 0 {
-		_, err := ask(ctx, b.client.DeleteObjectTagging, &s3.DeleteObjectTaggingInput{Bucket: b.name, Key: &key, VersionId: named(versionID)})
+		_, err := ask(ctx, b.client.DeleteObjectTagging, &s3.DeleteObjectTaggingInput{Bucket: b.name, Key: &key, VersionId: b.version(versionID)})
 		return err
 	}
 	set := &types.Tagging{}
 	for name, value := range tags {
 		set.TagSet = append(set.TagSet, types.Tag{Key: &name, Value: &value})
 	}
-	_, err := ask(ctx, b.client.PutObjectTagging, &s3.PutObjectTaggingInput{Bucket: b.name, Key: &key, VersionId: named(versionID), Tagging: set})
+	_, err := ask(ctx, b.client.PutObjectTagging, &s3.PutObjectTaggingInput{Bucket: b.name, Key: &key, VersionId: b.version(versionID), Tagging: set})
 	return err
 }
 
@@ -196,13 +196,13 @@ func (b *Bucket) SetTags(ctx context.Context, key, versionID string, tags map[st
 func (b *Bucket) SetLock(ctx context.Context, key, versionID string, l Lock) (err error) {
 	if l.Mode != "" {
 		_, err = ask(ctx, b.client.PutObjectRetention, &s3.PutObjectRetentionInput{
-			Bucket: b.name, Key: &key, VersionId: named(versionID),
+			Bucket: b.name, Key: &key, VersionId: b.version(versionID),
 			Retention: &types.ObjectLockRetention{Mode: types.ObjectLockRetentionMode(l.Mode), RetainUntilDate: &l.Until},
 		})
 	}
 	if l.Hold != "" && err == nil {
 		_, err = ask(ctx, b.client.PutObjectLegalHold, &s3.PutObjectLegalHoldInput{
-			Bucket: b.name, Key: &key, VersionId: named(versionID), LegalHold: &types.ObjectLockLegalHold{Status: types.ObjectLockLegalHoldStatus(l.Hold)},
+			Bucket: b.name, Key: &key, VersionId: b.version(versionID), LegalHold: &types.ObjectLockLegalHold{Status: types.ObjectLockLegalHoldStatus(l.Hold)},
 		})
 	}
 	return err
