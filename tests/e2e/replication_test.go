@@ -62,6 +62,7 @@ func copiesEverything(t *testing.T, from, to *side, w *wire) {
 	from.remove("notes", nil)
 	from.put("notes", "second")
 	from.put("empty", "")
+	from.put("dir/", "", func(in *s3.PutObjectInput) { in.Metadata = map[string]string{"title": "=?UTF-8?B?w7w=?="} })
 	from.put(odd, string(content(1, 1<<20+7)))
 	from.putParts("film", 1)
 	from.put("gone", "soon")

@@ -247,21 +247,26 @@ type targetStatus struct {
 }
 
 // await waits until the status of the bucket's only target is as wanted.
-func (s *side) await(what string, wanted func(targetStatus) bool) (status targetStatus) {
+func (s *side) await(what string, wanted func(targetStatus) bool) targetStatus {
 	s.t.Helper()
+	return awaitTarget(s.t, s.admin, s.bucket, what, wanted)
+}
+
+func awaitTarget(t testing.TB, admin, bucket, what string, wanted func(targetStatus) bool) (status targetStatus) {
+	t.Helper()
 	var raw json.RawMessage
 	for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) { // other processes
 		var all struct{ Targets []targetStatus }
-		if harness.AdminCall(s.admin, http.MethodGet, "/v2/GetReplicationStatus", nil, &raw) != nil || json.Unmarshal(raw, &all) != nil {
+		if harness.AdminCall(admin, http.MethodGet, "/v2/GetReplicationStatus", nil, &raw) != nil || json.Unmarshal(raw, &all) != nil {
 			continue
 		}
 		for _, status := range all.Targets {
-			if slices.Contains(status.Target.GlobalAliases, s.bucket) && wanted(status) {
+			if slices.Contains(status.Target.GlobalAliases, bucket) && wanted(status) {
 				return status
 			}
 		}
 	}
-	s.t.Fatalf("the target of %s is not %s: %s", s.bucket, what, raw)
+	t.Fatalf("the target of %s is not %s: %s", bucket, what, raw)
 	return status
 }
 
@@ -293,7 +298,7 @@ type wire struct {
 	writes atomic.Int64
 }
 
-func newWire(t *testing.T, to string) *wire {
+func newWire(t testing.TB, to string) *wire {
 	store, err := url.Parse(to)
 	must(t, err)
 	w := &wire{}

@@ -193,6 +193,19 @@ func (r Route) Refused() *outbox.Queue {
 	return &outbox.Queue{Rows: r.Rows, Bucket: r.Bucket, Reader: refusedReader(r.Target)}
 }
 
+// Settle sees to it that the write which has left a note has taken effect, or never will. The
+// first replica that takes a write shows its note at once: whoever then read the object from the
+// other replicas and took the note out would never hear of the write again.
+func (r Route) Settle(ctx context.Context, note *outbox.Entry) error {
+	key := record.ObjectKey(r.Bucket, note.Key)
+	row, err := r.Rows.Get(ctx, key)
+	if written := metaapi.NoteKey(key, row.Tag, register.Note{}).Sub; err != nil || written >= note.Sub[:min(len(note.Sub), len(written))] {
+		return err
+	}
+	_, err = r.Rows.Update(ctx, key, func(now metaapi.Row) (*metaapi.Value, error) { return now.Value, nil })
+	return err
+}
+
 // NewID returns an id for a target whose outboxes share no table with each other or with those
 // of the other targets of the bucket.
 func NewID(others []string) string {

@@ -19,7 +19,7 @@ type State struct {
 	// Rest is how long other processes must have seen the same Beat before they begin.
 	Rest time.Duration `json:"rest,omitempty"`
 
-	// Problem is why nothing gets through, and Since when that began.
+	// Problem is why nothing gets through, and Since when the last problem began or ended.
 	Problem string    `json:"problem,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
 	// Round is that of the target as it was set up when the work was last tried.

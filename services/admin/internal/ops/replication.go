@@ -89,6 +89,8 @@ func (o *Ops) putRemote(b *control.Bucket, in *RemoteChange) (*control.Remote, e
 		return nil, fault.New(fault.Invalid, "give an access key of the other store, and its secret")
 	case len(in.KeyID) > maxRemoteKey || len(in.Secret) > maxRemoteKey || len(in.Authority) > maxAuthority:
 		return nil, fault.New(fault.Invalid, "a key and its secret have at most %d bytes each, certificates %d KiB", maxRemoteKey, maxAuthority>>10)
+	case strings.ContainsFunc(in.KeyID+in.Secret, func(c rune) bool { return c <= ' ' || c > '~' }):
+		return nil, fault.New(fault.Invalid, "a key and its secret are ASCII, without spaces")
 	case !remoteRegion.MatchString(in.Region):
 		return nil, fault.New(fault.Invalid, "%.100q is no name of a region", in.Region)
 	}
@@ -187,6 +189,9 @@ func (o *Ops) try(ctx context.Context, b *control.Bucket, r *control.Remote, in 
 			err = fault.New(fault.Invalid, "%s cannot be used: %v", r.URL(), err)
 		}
 	}()
+	if err := o.View().CheckSecret(r.Secret); err != nil {
+		return "", err
+	}
 	ctx, cancel := context.WithTimeout(ctx, remote.GreetTimeout)
 	defer cancel()
 	at := remote.Address{Endpoint: r.Endpoint, Name: r.Bucket, Region: r.Region, KeyID: r.KeyID, Secret: r.Secret, Authority: r.Authority}

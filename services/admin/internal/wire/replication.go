@@ -27,7 +27,7 @@ func DescribeReplication(v *control.View, b *control.Bucket, r *control.Remote, 
 		Refused: s.Refused.Changes, RefusedBytes: s.Refused.Bytes, Refusals: []adminv2.ReplicationRefusal{},
 		UncomparedBytes: s.Uncompared, Compared: describeComparison(s.Compared),
 	}
-	if s.Round == r.Round { // else the problem is from before the operator's last order
+	if s.Round == r.Round && s.Problem != "" { // else the problem is from before the operator's last order
 		out.Problem, out.ProblemSince = s.Problem, s.Since
 	}
 	for _, c := range s.Refused.First {

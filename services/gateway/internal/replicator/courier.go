@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -28,6 +29,8 @@ type courier struct {
 	// feedFrom is the key from which the next shift reads the outbox: behind the object that
 	// ended the last shift, so that one object cannot hold up all others.
 	feedFrom string
+	// tried is the order of the last shift.
+	tried *order
 }
 
 // order is what the control state says about a target.
@@ -92,7 +95,8 @@ func (c *courier) look(ctx context.Context, o *order) (time.Duration, error) {
 	if state.Beat != c.beat || c.seen.IsZero() {
 		c.beat, c.seen = state.Beat, time.Now()
 	}
-	asked := state.Holder == "" && state.Round != o.remote.Round // an operator waits
+	// An operator who has asked for a comparison, or has mended a key, waits for no pause to end.
+	asked := state.Holder == "" && (state.Round != o.remote.Round || c.tried != nil && !reflect.DeepEqual(c.tried, o))
 	if left := state.Rest - time.Since(c.seen); left > 0 && state.Holder != c.r.holder && !asked {
 		if state.Holder != "" {
 			left = min(left, t.renewal)
@@ -105,6 +109,7 @@ func (c *courier) look(ctx context.Context, o *order) (time.Duration, error) {
 			return t.until(state.Retry), err
 		}
 	}
+	c.tried = o
 	if err := newShift(c, o, state).run(ctx); !errors.Is(err, replication.ErrTaken) {
 		return 0, err
 	}
@@ -121,7 +126,12 @@ func (t times) until(retry time.Time) time.Duration {
 
 func (t times) comparisonDue(s *replication.State, o *order) bool {
 	last := s.Compared
-	return s.Comparing != nil || last == nil || last.Round != o.remote.Round || last.Mode != s.Mode || time.Since(last.Ended) >= t.comparison
+	if s.Comparing != nil || last == nil || last.Round != o.remote.Round || last.Mode != s.Mode {
+		return true
+	}
+	// After a cut both sides first catch up: a comparison would bring back the versions whose
+	// deletion is still on its way here.
+	return time.Since(last.Ended) >= t.comparison && s.Problem == "" && time.Since(s.Since) >= t.calm
 }
 
 func retryDue(s *replication.State) bool { return !s.Retry.IsZero() && !time.Now().Before(s.Retry) }

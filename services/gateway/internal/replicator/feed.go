@@ -47,7 +47,7 @@ func (s *shift) pass(ctx context.Context) (found int, gapped bool, err error) {
 			return found, gapped, err
 		}
 		found, gapped = found+len(batch.Entries), gapped || batch.Gap
-		jobs, err := s.jobsOf(batch.Entries)
+		jobs, err := s.jobsOf(batch.Entries, true)
 		if err == nil && len(jobs) > 0 {
 			err = s.greet(ctx, s.greetingFor(jobs))
 		}
@@ -77,11 +77,11 @@ func (s *shift) greetingFor(jobs []*job) time.Duration {
 }
 
 // jobsOf makes a job of the entries of each object.
-func (s *shift) jobsOf(entries []outbox.Entry) (jobs []*job, err error) {
+func (s *shift) jobsOf(entries []outbox.Entry, fed bool) (jobs []*job, err error) {
 	for i := range entries {
 		e := &entries[i]
 		if len(jobs) == 0 || jobs[len(jobs)-1].key != e.Key {
-			jobs = append(jobs, &job{shift: s, key: e.Key})
+			jobs = append(jobs, &job{shift: s, key: e.Key, fed: fed})
 		}
 		c, err := replication.Read(e)
 		if err != nil {
@@ -134,7 +134,7 @@ func (s *shift) retry(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		jobs, err := s.jobsOf(batch.Entries)
+		jobs, err := s.jobsOf(batch.Entries, false)
 		if err != nil {
 			return err
 		}

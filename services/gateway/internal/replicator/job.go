@@ -25,6 +25,8 @@ type job struct {
 	// changes are in the order in which they happened. entries are their rows, if they have any.
 	changes []replication.Change
 	entries []outbox.Entry
+	// fed says that the entries are the notes of writes.
+	fed bool
 	// compared says that a comparison has chosen the versions, which have so many bytes.
 	compared bool
 	bytes    int64
@@ -71,6 +73,11 @@ func (j *job) run(ctx context.Context) error {
 	}
 	if len(j.changes) == 0 {
 		return nil
+	}
+	if j.fed {
+		if err := j.route.Settle(ctx, &j.entries[len(j.entries)-1]); err != nil {
+			return err
+		}
 	}
 	if j.mode != replication.Replicas {
 		return (&plainJob{job: j}).run(ctx)

@@ -36,6 +36,7 @@ type Directory interface {
 	Bucket(object.BucketID) *control.Bucket
 	Replicated() []*control.Bucket
 	GlobalAliases(object.BucketID) []string
+	CheckSecret(secret string) error
 }
 
 // Options are what a Replicator stands on. All are required.
@@ -73,6 +74,8 @@ type times struct {
 	firstRetry, longestRetry time.Duration
 	// comparison is between two comparisons that nobody asks for.
 	comparison time.Duration
+	// calm is how long such a comparison waits after a problem has ended.
+	calm time.Duration
 	// gap is outbox.GapAfter.
 	gap time.Duration
 }
@@ -80,7 +83,7 @@ type times struct {
 var usual = times{
 	view: 500 * time.Millisecond, idle: 15 * time.Second, busy: 200 * time.Millisecond, linger: 3 * time.Second,
 	renewal: 2 * time.Second, lease: 10 * time.Second, firstPause: time.Second, longestPause: time.Minute,
-	firstRetry: 5 * time.Second, longestRetry: time.Hour, comparison: 7 * 24 * time.Hour, gap: outbox.GapAfter,
+	firstRetry: 5 * time.Second, longestRetry: time.Hour, comparison: 7 * 24 * time.Hour, calm: 6 * time.Hour, gap: outbox.GapAfter,
 }
 
 // Count is what this process has done for the targets of one name.
@@ -100,6 +103,7 @@ func (r *Replicator) Run(ctx context.Context, source Source) error {
 	var working sync.WaitGroup
 	defer working.Wait()
 	var seen Directory
+	ctx = metaapi.WithQuorum(ctx)
 	for ctx.Err() == nil {
 		began := time.Now()
 		if v := r.o.View(); v != seen {

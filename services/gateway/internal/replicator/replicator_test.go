@@ -88,12 +88,13 @@ type directory struct{ b *control.Bucket }
 
 func (d directory) Bucket(object.BucketID) *control.Bucket { return d.b }
 func (d directory) Replicated() []*control.Bucket          { return []*control.Bucket{d.b} }
+func (directory) CheckSecret(string) error                 { return nil }
 func (directory) GlobalAliases(object.BucketID) []string   { return []string{"photos"} }
 
 // rig is a bucket with a target, and no gateway yet.
 type rig struct {
 	t      *testing.T
-	rows   *metatest.Rows
+	rows   metaapi.Rows
 	blocks *blocktest.Store
 	bucket atomic.Pointer[control.Bucket]
 	route  replication.Route
@@ -271,6 +272,37 @@ func TestAWriteUnderWayIsNotedForANewTarget(t *testing.T) {
 	if w := g.status().Waiting; w.Changes != 1 || w.Bytes != 3 {
 		t.Errorf("%+v", w)
 	}
+}
+
+// halfWritten are rows in which the write of an object has reached one replica: its note shows,
+// and its row does once somebody asks all replicas for promises.
+type halfWritten struct {
+	*metatest.Rows
+	surfaced atomic.Bool
+}
+
+func (h *halfWritten) Get(ctx context.Context, key metaapi.RowKey) (metaapi.Row, error) {
+	if key.Table == metaapi.Objects && !h.surfaced.Load() {
+		return metaapi.Row{}, nil
+	}
+	return h.Rows.Get(ctx, key)
+}
+
+func (h *halfWritten) Update(ctx context.Context, key metaapi.RowKey, decide metaapi.Update) (metaapi.Written, error) {
+	if key.Table == metaapi.Objects {
+		h.surfaced.Store(true)
+	}
+	return h.Rows.Update(ctx, key, decide)
+}
+
+func TestANoteThatShowsBeforeItsWriteIsNotLost(t *testing.T) {
+	g := newRig(t)
+	g.saveState(comparedAt(time.Now()))
+	g.put(g.store(g.replicator()), "early")
+	g.rows = &halfWritten{Rows: g.rows.(*metatest.Rows)}
+	g.run(g.replicator())
+	g.awaitRest()
+	g.wantShelved("early", 1)
 }
 
 func TestARemovedTargetLeavesNoRows(t *testing.T) {

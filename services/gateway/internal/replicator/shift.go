@@ -141,14 +141,17 @@ func (s *shift) recovered() {
 	s.note(func(state *replication.State) {
 		if state.Problem != "" {
 			s.log.Info("replication to a target goes on", "after", time.Since(state.Since).Round(time.Second))
+			state.Problem, state.Since = "", time.Now().UTC()
 		}
-		state.Problem, state.Since = "", time.Time{}
 	})
 }
 
 // work follows the feed and does the chores beside it. work returns why it has ended, never nil.
 func (s *shift) work(ctx context.Context) (err error) {
 	r := &s.remote
+	if err := s.r.o.View().CheckSecret(r.Secret); err != nil {
+		return err
+	}
 	at := remote.Address{Endpoint: r.Endpoint, Name: r.Bucket, Region: r.Region, KeyID: r.KeyID, Secret: r.Secret, Authority: r.Authority}
 	if s.target, err = remote.Open(at); err != nil {
 		return err
