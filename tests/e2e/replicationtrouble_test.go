@@ -128,8 +128,11 @@ func goesOnWithParts(t *testing.T, from, to *side) {
 	from.putParts("film", 2)
 	from.awaitState("blocked")
 	w.disturb(func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Query().Get("partNumber") == "1" {
+		switch part := r.URL.Query().Get("partNumber"); {
+		case part == "1":
 			firsts.Add(1)
+		case part == "3" && cut.Swap(false): // this object alone fails, once
+			panic(http.ErrAbortHandler)
 		}
 		return false
 	})

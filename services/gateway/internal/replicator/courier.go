@@ -103,7 +103,7 @@ func (c *courier) look(ctx context.Context, o *order) (time.Duration, error) {
 		}
 		return left, nil
 	}
-	if state.Holder == "" && state.Problem == "" && len(state.Uploads) == 0 && !t.comparisonDue(&state, o) && !retryDue(&state) {
+	if state.Holder == "" && state.Problem == "" && !t.comparisonDue(&state, o) && !retryDue(&state) {
 		waiting, err := c.route.Waiting().Next(ctx, "")
 		if err != nil || len(waiting.Entries) == 0 && !waiting.Gap && waiting.Next == "" {
 			return t.until(state.Retry), err

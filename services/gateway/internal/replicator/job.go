@@ -144,7 +144,7 @@ func (j *job) judge(ctx context.Context, c replication.Change, err error) error 
 			return err
 		}
 		if cutOff || e.Status == http.StatusForbidden { // answers to HEAD do not say that a key is gone
-			if err := j.greet(ctx, j.times.busy); err != nil {
+			if err := j.greet(ctx, 0); err != nil {
 				return err
 			}
 		}

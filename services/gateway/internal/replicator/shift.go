@@ -168,12 +168,14 @@ func (s *shift) work(ctx context.Context) (err error) {
 	return context.Cause(ctx)
 }
 
-// greet asks the target what it keeps, unless the last answer is younger than age.
+// greet asks the target what it keeps, unless the last answered question was asked within age.
+// With age 0 the question has to be asked after the call.
 func (s *shift) greet(ctx context.Context, age time.Duration) error {
+	oldest := time.Now().Add(-age)
 	s.greeting.Lock()
 	defer s.greeting.Unlock()
-	first := s.greeted.IsZero()
-	if !first && time.Since(s.greeted) < age {
+	first, asked := s.greeted.IsZero(), time.Now()
+	if s.greeted.After(oldest) {
 		return nil
 	}
 	can, err := s.target.Greet(ctx, s.rules[0].Prefix)
@@ -191,7 +193,7 @@ func (s *shift) greet(ctx context.Context, age time.Duration) error {
 	case mode != s.mode:
 		return errChanged
 	}
-	s.greeted = time.Now()
+	s.greeted = asked
 	return nil
 }
 

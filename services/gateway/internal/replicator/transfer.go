@@ -147,11 +147,21 @@ func (s *shift) forget(u replication.Upload) {
 	})
 }
 
-// abandon throws away the uploads that are left when nothing waits any more.
+// abandon throws away the uploads that are left when nothing waits any more, except those that a
+// retry will go on with.
 func (s *shift) abandon(ctx context.Context) error {
 	var left []replication.Upload
 	s.note(func(state *replication.State) { left = slices.Clone(state.Uploads) })
-	return s.abort(ctx, left)
+	for _, u := range left {
+		refused, err := s.route.Refused().Next(ctx, u.Key)
+		if err == nil && (len(refused.Entries) == 0 || refused.Entries[0].Key != u.Key) {
+			err = s.abort(ctx, []replication.Upload{u})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *shift) abort(ctx context.Context, uploads []replication.Upload) error {
