@@ -36,6 +36,7 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 	walkCluster(do, metaID)
 	walkKeysAndBuckets(t, s, do)
 	walkTokens(t, s, do)
+	walkReplication(t, do)
 
 	a := do(200, "GetNodeInfo", all, nil)
 	if len(a.json["success"].(m)) != 3 || len(a.json["error"].(m)) != 0 {

@@ -1,10 +1,10 @@
 package control
 
 import (
-	"encoding/hex"
 	"bytes"
 	"context"
 	"encoding/base64"
+	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -28,7 +28,12 @@ func (k *Key) secrets() []*string {
 	return []*string{&k.Secret}
 }
 
-func (b *Bucket) secrets() (all []*string) { return all }
+func (b *Bucket) secrets() (all []*string) {
+	for i := range b.Remotes {
+		all = append(all, &b.Remotes[i].Secret)
+	}
+	return all
+}
 
 // What a secret begins with that is not plain. Plain secrets have no spaces.
 var (

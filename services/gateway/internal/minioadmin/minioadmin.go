@@ -41,6 +41,7 @@ var sealed = map[string]struct{ body, answer bool }{
 	"idp/builtin/policy/attach":   {body: true, answer: true},
 	"idp/builtin/policy/detach":   {body: true, answer: true},
 	"idp/builtin/policy-entities": {answer: true},
+	"set-remote-target":           {body: true},
 }
 
 // Options is what the API is built of.

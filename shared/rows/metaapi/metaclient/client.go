@@ -195,6 +195,8 @@ type operation struct {
 	admitted admitted
 	// notes are left beside the row; nil for none.
 	notes metaapi.Notes
+	// quorum says that a read never takes the first answer.
+	quorum bool
 	// from and with are whom a repair is for; zero otherwise.
 	from, with object.NodeID
 	// without is the outage in which a read does with the members at hand; nil for none.
@@ -219,7 +221,7 @@ type operation struct {
 
 // run carries an operation on a row to its end.
 func (c *Client) run(ctx context.Context, key *metaapi.RowKey, co *register.Coordinator) (register.Result, error) {
-	o := &operation{Client: c, key: key, co: co}
+	o := &operation{Client: c, key: key, co: co, quorum: metaapi.NeedsQuorum(ctx)}
 	return o.run(ctx)
 }
 
@@ -339,7 +341,7 @@ func (o *operation) locateIn(p *placement) register.Config {
 		cfg.Near = i
 	}
 	cfg.Wanted = o.slot.set(o.from) | o.slot.set(o.with)
-	cfg.ReadOne, cfg.WriteOne = o.readOne(), o.writeOne()
+	cfg.ReadOne, cfg.WriteOne = o.readOne() && !o.quorum, o.writeOne()
 	if o.without != nil {
 		cfg.AtHand = (1<<cfg.Members - 1) &^ o.silent(o.slot, o.without)
 	}
