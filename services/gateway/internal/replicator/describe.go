@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"mime"
 	"net/http"
+	"strings"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -24,7 +25,10 @@ func (s *shift) describe(o *objects.Original, class string) *remote.Object {
 		}
 	}
 	for name, value := range m.User {
-		h.Set("X-Amz-Meta-"+name, mime.BEncoding.Encode("UTF-8", value))
+		if encoded := mime.BEncoding.Encode("UTF-8", value); encoded != value {
+			value = strings.ReplaceAll(encoded, "?b?", "?B?") // as S3 writes it
+		}
+		h.Set("X-Amz-Meta-"+name, value)
 	}
 	d := &remote.Object{Key: o.Key, Header: h, Tags: tagsOf(o), Lock: missingLock(o, remote.Lock{})}
 	if s.mode != replication.Replicas {
