@@ -97,6 +97,11 @@ groups:
         expr: increase(hangar_nats_reconnects_total[15m]) > 3
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} keeps losing its connection to NATS"}
+      - alert: HangarReplicationBehind
+        expr: max by (target) (hangar_replication_behind_seconds) > 86400 or max by (target) (hangar_replication_blocked_buckets) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Replication to {{ $labels.target }} is blocked, or more than a day behind"}
       - alert: HangarCertificateExpires
         expr: hangar_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -77,6 +77,7 @@ func replicatesByMC(t *testing.T, from, to *side, home string) {
 	from.agree(to, true, "after mc replicate add")
 	mc("applied", "replicate add "+ours+"/docs --id tagged --priority 2 --tags a=b --replicate existing-objects --remote-bucket "+remote(to))
 	mc("Tags: a=b", "replicate ls "+ours)
+	from.await("counted", func(s targetStatus) bool { return s.CopiedVersions == 3 })
 	mc("3 objects", "replicate status "+ours)
 	mc("online", "replicate status "+ours)
 	mc("applied", "replicate update "+ours+" --id tagged --state disable")
@@ -90,7 +91,7 @@ func replicatesByMC(t *testing.T, from, to *side, home string) {
 	})
 	from.put("from-minio", "4")
 	from.agree(to, true, "in both directions")
-	from.says("replicates back", "status")
+	from.await("known to replicate back", func(s targetStatus) bool { return s.Mutual })
 
 	mc("removed", "replicate rm "+ours+" --id all")
 	from.says("No bucket is replicated", "list")

@@ -237,6 +237,7 @@ func (s *side) replicateOver(w *wire, to *side, args ...string) {
 
 // targetStatus is what the tests look at of GetReplicationStatus.
 type targetStatus struct {
+	Mutual                        bool
 	State, Mode, Problem          string
 	Waiting, BehindBytes, Refused int64
 	BehindSeconds, CopiedVersions int64
