@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/items"
+	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 )
 
@@ -56,6 +57,8 @@ func classify(err error) error {
 	code := ExitFailed
 	if e, ok := errors.AsType[*exit](err); ok {
 		code = e.code
+	} else if errors.Is(err, machines.ErrRemoved) {
+		code = ExitMissing // after which the unit of the package does not start the server again
 	} else if e, ok := errors.AsType[*adminclient.Error](err); ok {
 		switch {
 		case e.Refused():

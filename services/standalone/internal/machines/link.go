@@ -62,7 +62,7 @@ func (n *Network) keepLink(ctx context.Context, id ID) {
 			n.follow(ctx, id, c)
 			continue
 		}
-		if errors.Is(err, errRemoved) {
+		if errors.Is(err, ErrRemoved) {
 			n.leave(ctx, m.Name)
 			return
 		}

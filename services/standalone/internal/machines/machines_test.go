@@ -122,7 +122,7 @@ func start(t *testing.T, o Options) *site {
 	s := &site{Network: n, dir: o.Dir, ended: ended}
 	s.stop = sync.OnceFunc(func() {
 		cancel()
-		if err := <-done; err != nil && !errors.Is(err, errRemoved) {
+		if err := <-done; err != nil && !errors.Is(err, ErrRemoved) {
 			t.Error(err)
 		}
 	})
@@ -306,10 +306,10 @@ func TestWhoWasRemovedIsLockedOut(t *testing.T) {
 			t.Errorf("a connection goes on: %v", err)
 		}
 	}
-	if err := <-c.ended; !errors.Is(err, errRemoved) {
+	if err := <-c.ended; !errors.Is(err, ErrRemoved) {
 		t.Errorf("the machine that was removed goes on or ends with %v", err)
 	}
-	if _, err := Open(options(c.dir, "c")); !errors.Is(err, errRemoved) {
+	if _, err := Open(options(c.dir, "c")); !errors.Is(err, ErrRemoved) {
 		t.Errorf("it starts again: %v", err)
 	}
 	if err := join(t, options(c.dir, "c"), a.invite(t)); err == nil || !strings.Contains(err.Error(), "choose an empty folder") {
@@ -327,7 +327,7 @@ func TestWhoWasRemovedIsLockedOut(t *testing.T) {
 			if err == nil {
 				_, err = ask(t.Context(), conn, h)
 			}
-			if !errors.Is(err, errRemoved) {
+			if !errors.Is(err, ErrRemoved) {
 				t.Errorf("%+v at %s: %v", h, at.o.Name, err)
 			}
 		}

@@ -79,7 +79,7 @@ func Open(o Options) (*Network, error) {
 		return nil, err
 	}
 	if s != nil && s.removed() {
-		return nil, errRemoved
+		return nil, ErrRemoved
 	}
 	if s != nil && s.Cluster == "" {
 		return nil, fmt.Errorf("%s was about to join a cluster and has not: repeat the hangar join, or remove %s to begin a store of its own", o.Dir, File)

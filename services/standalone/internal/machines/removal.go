@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -11,17 +12,8 @@ import (
 	"weak"
 )
 
-// errRemoved tells a machine that it belongs to the cluster no more.
-var errRemoved error = removal("this machine was removed from its cluster: the others no longer let it in, and it may be erased. To have it join anew, run hangar invite on one of them, and hangar join LINE here with an empty folder")
-
-// removal is the type of errRemoved.
-type removal string
-
-func (r removal) Error() string { return string(r) }
-
-// ExitCode is that of the command line for a thing that does not exist. The unit of the
-// package does not start the server again after this code.
-func (removal) ExitCode() int { return 5 }
+// ErrRemoved tells a machine that it belongs to the cluster no more.
+var ErrRemoved = errors.New("this machine was removed from its cluster: the others no longer let it in, and it may be erased. To have it join anew, run hangar invite on one of them, and hangar join LINE here with an empty folder")
 
 // removed reports whether the machine that the state is of was removed.
 func (s *state) removed() bool {
@@ -71,7 +63,7 @@ func (n *Network) Remove(ctx context.Context, id ID) (unheard []Machine, err err
 // Removed is an error that says so if this machine belongs to the cluster no more.
 func (n *Network) Removed() error {
 	if s := n.now(); s != nil && s.member(n.self) == nil {
-		return errRemoved
+		return ErrRemoved
 	}
 	return nil
 }

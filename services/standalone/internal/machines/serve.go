@@ -60,7 +60,7 @@ func (n *Network) meet(ctx context.Context, raw net.Conn) {
 		case h.Join != nil:
 			_ = send(c, n.join(ctx, id, *h.Join)) // who has left repeats it
 		case m != nil: // it was one of the cluster
-			_ = send(c, reply{Error: errRemoved.Error(), Removed: true})
+			_ = send(c, reply{Error: ErrRemoved.Error(), Removed: true})
 		}
 		return
 	}

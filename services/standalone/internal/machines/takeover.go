@@ -34,7 +34,7 @@ func TakeOver(dir string, fill func(Seat) error) error {
 		return err
 	}
 	if s.removed() {
-		return errRemoved
+		return ErrRemoved
 	}
 	for _, lost := range s.Control.On {
 		if m := s.find(lost); m != nil && lost != id && !m.Gone {

@@ -118,7 +118,7 @@ func ask(ctx context.Context, c net.Conn, h hello) (r reply, err error) {
 	case errors.Is(err, io.EOF):
 		err = errors.New("the other machine does not know this one, or no longer")
 	case err == nil && r.Removed:
-		err = errRemoved
+		err = ErrRemoved
 	case err == nil && r.Error != "":
 		err = refusal(r.Error)
 	}

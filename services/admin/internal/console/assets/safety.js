@@ -1,0 +1,28 @@
+// What the copies of a layout protect from, and the next step that would protect from more.
+import { el } from './lib.js';
+
+const command = (text) => el('code', {}, text);
+
+// words are the headline and the advice for a layout; none where a zone may be away already.
+function words({ roles, parameters }) {
+  const keepers = roles.filter((r) => r.service === 'blocks' && r.capacity > 0 && !r.witness);
+  if (keepers.length === 0) return null;
+  if (keepers.length === 1) {
+    return ['One copy on one machine: a dead disk loses data.', 'A second machine would keep a second copy, and with a third, any one machine could be away. ', command('hangar invite'), ' prints the line to type there.'];
+  }
+  if (parameters.copies === 1) {
+    return ['One copy of everything: a dead disk loses data.', 'More machines make the store larger, not safer. For more copies, choose Options on the page Layout.'];
+  }
+  if (parameters.copies === 2 && !roles.some((r) => r.witness)) {
+    return ['Two copies: a dead disk loses nothing, but requests fail while a machine is away.', 'A witness, a small third machine with 10 GB, would let any one machine be away: ', command('hangar join LINE --witness'), '.'];
+  }
+  return null;
+}
+
+// safer is a card that says what would make the store safer, or nothing.
+export function safer(layout) {
+  const [headline, ...advice] = words(layout) || [];
+  return headline && el('section', { class: 'card' }, el('strong', {}, headline), ' ', advice);
+}
+
+export const witnessDuty = 'Witness: stores files only while another node lacks them. With a full disk, it refuses them.';

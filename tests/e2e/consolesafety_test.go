@@ -1,0 +1,16 @@
+package e2e
+
+import "testing"
+
+// TestConsoleSaysWhatWouldBeSafer: of a single server, and in the planner of two machines.
+func TestConsoleSaysWhatWouldBeSafer(t *testing.T) {
+	p := openConsole(t, sharedServer(t))
+	p.shows("One copy on one machine: a dead disk loses data. A second machine would")
+	p.script(`location.hash = '#/layout'`)
+	p.shows("can be used")
+	p.shows("One copy on one machine")
+	p.script(`location.hash = '#/plan'`)
+	p.shows("of files fit in")
+	p.script(`const disks = document.querySelector('input.large'); disks.value = 'home:4, parents:4'; disks.dispatchEvent(new Event('input'))`)
+	p.shows("With a witness, a small machine in another place: any one machine")
+}
