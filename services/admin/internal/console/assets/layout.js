@@ -2,6 +2,7 @@
 import { el, fill, redraw, get, post, bytes, count, plural, span, sized, form, confirm, change as changed, attempt, table } from './lib.js';
 import { may } from './app.js';
 import { icon, bar } from './chart.js';
+import { safer, witnessDuty } from './safety.js';
 
 const services = { blocks: 'Files', meta: 'Metadata' };
 // safe says what so many copies are good for.
@@ -22,7 +23,7 @@ export default async function layout(place) {
     const e = el('div', { class: `node${n?.isUp ? '' : ' down'}${staged ? ' staged' : ''}`, draggable: mayStage && 'true', ondragstart: (ev) => { dragged = r; ev.dataTransfer.setData('text/plain', r.id); }, ondragend: () => { dragged = null; } },
       el('div', { class: 'row' }, el('strong', {}, services[r.service] || r.service), el('span', { class: 'dim' }, called(r.id, n)), !n?.isUp && el('span', { class: 'tag bad' }, 'down'),
         mayStage && el('button', { class: 'plain end', 'aria-label': `Change ${services[r.service]} on ${called(r.id, n)} in ${r.zone}`, onclick: () => edit(r, n, zones, stage) }, 'Change')),
-      bar('', (r.usableCapacity || 0) / (r.capacity || 1)), el('span', { class: 'dim small' }, `${bytes(r.capacity)}, of which ${bytes(r.usableCapacity)} can be used`), staged && el('div', { class: 'small' }, el('span', { class: 'tag' }, 'staged'), ' ', text));
+      bar('', (r.usableCapacity || 0) / (r.capacity || 1)), el('span', { class: 'dim small' }, r.witness ? witnessDuty : `${bytes(r.capacity)}, of which ${bytes(r.usableCapacity)} can be used`), staged && el('div', { class: 'small' }, el('span', { class: 'tag' }, 'staged'), ' ', text));
     return e;
   };
 
@@ -31,7 +32,7 @@ export default async function layout(place) {
     l.roles = l.roles.filter((r) => services[r.service]); // gateways and admins hold nothing
     const nodes = new Map(status.nodes.map((n) => [n.id, n]));
     const staged = new Map(l.stagedRoleChanges.map((c) => [c.id, c]));
-    redraw(top, l.change && underWay(l.change, nodes, draw), (staged.size > 0 || l.stagedParameters) && may('PreviewClusterLayoutChanges') && await preview(l, nodes, draw));
+    redraw(top, l.change && underWay(l.change, nodes, draw), (staged.size > 0 || l.stagedParameters) && may('PreviewClusterLayoutChanges') && await preview(l, nodes, draw), safer(l));
     const zones = new Map();
     for (const r of l.roles) zones.set(r.zone, [...(zones.get(r.zone) || []), r]);
     for (const c of staged.values()) if (!c.remove && !zones.has(c.zone)) zones.set(c.zone, []);
@@ -44,8 +45,8 @@ export default async function layout(place) {
       el('div', { class: 'zones' }, [...zones].sort(([a], [b]) => a.localeCompare(b)).map(([zone, roles]) => {
         const e = el('section', { class: 'card drop', 'aria-label': 'Zone ' + zone, ondragover: (ev) => { if (dragged && dragged.zone !== zone) { ev.preventDefault(); e.classList.add('over'); } }, ondragleave: () => e.classList.remove('over'),
           ondrop: (ev) => { ev.preventDefault(); e.classList.remove('over'); if (dragged) stage({ id: dragged.id, zone, capacity: staged.get(dragged.id)?.capacity || dragged.capacity, tags: dragged.tags || [] }); } },
-        el('h2', { class: 'place' }, zone), el('span', { class: 'dim small' }, bytes(roles.filter((r) => r.service !== 'meta').reduce((n, r) => n + (r.capacity || 0), 0)) + ' for files'), roles.map((r) => box(r, nodes.get(r.id), staged.get(r.id), names)),
-        arrives.filter((c) => c.zone === zone).map((c) => el('div', { class: 'node staged' }, el('strong', {}, called(c.id, nodes.get(c.id))), ' ', el('span', { class: 'tag' }, 'staged'), el('div', { class: 'dim small' }, 'joins with ' + bytes(c.capacity)))));
+        el('h2', { class: 'place' }, zone), el('span', { class: 'dim small' }, bytes(roles.filter((r) => r.service !== 'meta' && !r.witness).reduce((n, r) => n + (r.capacity || 0), 0)) + ' for files'), roles.map((r) => box(r, nodes.get(r.id), staged.get(r.id), names)),
+        arrives.filter((c) => c.zone === zone).map((c) => el('div', { class: 'node staged' }, el('strong', {}, called(c.id, nodes.get(c.id))), ' ', el('span', { class: 'tag' }, 'staged'), el('div', { class: 'dim small' }, c.witness ? 'joins as the witness' : 'joins with ' + bytes(c.capacity)))));
         return e;
       })),
       idle.length > 0 && el('section', { class: 'card' }, el('h2', {}, 'Waiting for a role'), el('p', { class: 'dim' }, 'These nodes run, and hold nothing yet.'), table([['Node', 'name'], ['Zone'], ['Disk', 'number'], ['']], idle.map((n) => [`${services[n.service]} on ${called(n.id, n)}`, n.zone || '–',
@@ -89,7 +90,7 @@ async function preview(l, nodes, draw) {
   const o = p.outlook;
   const files = (p.services || []).find((s) => s.service === 'blocks');
   const says = [files && (files.usableCapacityAfter === files.usableCapacityBefore ? `Room for ${bytes(files.usableCapacityAfter)}, as before.` : `Room for ${bytes(files.usableCapacityAfter)} instead of ${bytes(files.usableCapacityBefore)}.`),
-    o.before.copies !== o.after.copies && o.before.copies > 0 && safe(o.after),
+    (o.before.copies !== o.after.copies || o.before.witness !== o.after.witness) && o.before.copies > 0 && safe(o.after), o.after.witness && !o.before.witness && witnessDuty,
     o.copiedBytes > 0 ? `${bytes(o.copiedBytes)} move while everything goes on. At ${o.mbit} Mbit/s that takes ${span(o.seconds)}.` : 'Nothing has to move.',
     files && `Each file lies in at least ${plural(files.leastZonesOfAPartition, 'zone')}.`].filter(Boolean);
   const apply = async () => {

@@ -2,6 +2,7 @@
 import { el, fill, redraw, get, bytes, count, plural, ago, tile } from './lib.js';
 import { link, may } from './app.js';
 import { icon, bar, full, spark, chart } from './chart.js';
+import { safer } from './safety.js';
 
 const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: everything is served, but something needs care'], unavailable: ['bad', 'Unavailable: some requests fail'] };
 
@@ -113,8 +114,8 @@ export default async function overview(place) {
     redraw(course, day(h, scope));
   };
   const draw = async () => {
-    const [health, status] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }]);
-    redraw(head, banner(health, status));
+    const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
+    redraw(head, banner(health, status), layout && safer(layout));
     if (status.nodes.length) redraw(body, el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p]))));
   };
   const measure = async () => {
