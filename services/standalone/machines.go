@@ -230,4 +230,3 @@ func (s *server) invite(ctx context.Context, addrs []string) (string, error) {
 	line, err := s.net.Invite(addrs)
 	return line, fault.Wrap(fault.Internal, err, "invite")
 }
-
