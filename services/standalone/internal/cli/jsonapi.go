@@ -67,6 +67,7 @@ func methodOf(op string) string {
 
 // operations are those of the Admin API that a shell offers.
 var operations = []string{
+	"ChangeSealKey", "GetSealStatus", "SteerSealing",
 	"AbortClusterLayoutChange", "AddBucketAlias", "AllowBucketKey", "ApplyClusterLayout", "CleanupIncompleteUploads",
 	"ClusterLayoutSkipDeadNodes", "ConnectClusterNodes", "CreateAdminToken", "CreateBucket", "CreateConsoleLink", "CreateKey", "CreateMetadataSnapshot",
 	"DeleteAdminToken", "DeleteBucket", "DeleteKey", "DenyBucketKey", "DropEvents", "EndOldSecret", "ExportControlRecords", "ExportRowHeads", "ExportRows", "GetAdminTokenInfo", "GetBlockInfo", "GetBucketInfo",
