@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -88,6 +89,29 @@ func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) e
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
 	return rev, fault.Wrap(fault.Indeterminate, s.mirror.WaitRevision(ctx, rev), "the keyring was changed, and this process has yet to see the change")
+}
+
+// keepKeys adds the keys that the stream and the mirror have to records that are about to replace
+// the stream. Objects do not go back with the control state, and need the keys made since.
+func (s *Store) keepKeys(ctx context.Context, records map[string][]byte) error {
+	var restored sealkey.Keyring
+	if value, ok := records[keyKeyring]; ok {
+		k, err := decodeRecord[keyringRecord](value)
+		if err != nil {
+			return err
+		}
+		restored = k.Keyring
+	}
+	present, _, err := load[keyringRecord](ctx, s, keyKeyring)
+	if err != nil && !fault.Is(err, fault.Corrupt) { // a damaged record has no keys to keep
+		return err
+	}
+	joined := sealkey.Join(sealkey.Join(restored, *s.seals().Stored()), valueOf(present).Keyring)
+	if !reflect.DeepEqual(joined, restored) {
+		records[keyKeyring], err = encodeRecord(keyringRecord{joined})
+		return err
+	}
+	return nil
 }
 
 // IsKeyring reports whether a record is the keyring, which all other records of a backup need.

@@ -62,7 +62,7 @@ func (s *Store) replaceable(ctx context.Context, c *Copy) error {
 func untouched(subjects map[string]uint64) bool {
 	for subject := range subjects {
 		switch subject[len(subjectPrefix):] {
-		case keyCluster, keyStaged, keyHistory, keyLease, keyAges, keyMarkers:
+		case keyCluster, keyStaged, keyHistory, keyLease, keyAges, keyMarkers, keyKeyring, keyBacklog, keyPadding:
 		default:
 			return false
 		}
@@ -87,6 +87,9 @@ func (s *Store) replace(ctx context.Context, records map[string][]byte, last Rev
 	info, err := s.stream.Info(ctx)
 	if err != nil {
 		return 0, unavailable(err)
+	}
+	if err := s.keepKeys(ctx, records); err != nil {
+		return 0, err
 	}
 	next := (generation(max(info.State.LastSeq, last)) + 1) << generationBits
 	if err := s.stream.Purge(ctx, jetstream.WithPurgeSequence(next+1)); err != nil {

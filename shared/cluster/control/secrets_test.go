@@ -192,3 +192,31 @@ func TestRulesKnowTheirSealedTags(t *testing.T) {
 		}
 	}
 }
+
+// Objects do not go back with the control state, so no key may.
+func TestARestoreKeepsYoungerKeys(t *testing.T) {
+	b, root := startBrokerThat(t, true), sealkey.New()
+	s, m := b.keyed(MirrorOptions{})
+	k := newKey(t, s)
+	export := func() []byte {
+		file := filepath.Join(t.TempDir(), "export")
+		b.sync(s, m)
+		if err := m.Export(file); err != nil {
+			t.Fatal(err)
+		}
+		return must[[]byte](t)(os.ReadFile(file))
+	}
+	plain := export()
+	unlock(m, root)
+	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
+	must[int](t)(s.SealRecords(ctx(t), m.View()))
+	sealed := export()
+	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Create("payroll") }))
+	for _, old := range [][]byte{sealed, plain} {
+		must[Revision](t)(b.store().Restore(ctx(t), bytes.NewReader(old), true))
+		_, fresh := b.keyed(MirrorOptions{}, root)
+		if _, err := fresh.View().Seals().ByName("payroll"); err != nil || fresh.View().Key(k.ID).Secret != k.Secret {
+			t.Errorf("after a restore: %v", err)
+		}
+	}
+}

@@ -1,15 +1,15 @@
 package control
 
 import (
-	"sync/atomic"
 	"iter"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // View is an immutable picture of the control state at one revision. All its

@@ -308,6 +308,20 @@ func (d *Draft) Merge(backup *Keyring) error {
 	return nil
 }
 
+// Join returns a keyring with the keys of both. If other has grown out of k, the result is other:
+// a retired key stays retired. Else the keys in use are those of k.
+func Join(k, other Keyring) Keyring {
+	known := Open(nil, &other).entries
+	if len(other.Keys) > len(k.Keys) && !slices.ContainsFunc(k.Keys, func(e Entry) bool { return known[e.ID] == nil }) {
+		return other
+	}
+	own := Open(nil, &k).entries
+	if lacking := slices.DeleteFunc(slices.Clone(other.Keys), func(e Entry) bool { return own[e.ID] != nil }); len(lacking) > 0 {
+		k.Keys = append(lacking, k.Keys...)
+	}
+	return k
+}
+
 // Stain notes that old revisions of the control state give away secrets. Errors: ErrUnchanged.
 func (d *Draft) Stain() error {
 	if d.next.Stained {

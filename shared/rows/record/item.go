@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/domain/causal"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // ItemInlineBytes is the most that the values of a K2V item may have together to
@@ -117,7 +117,7 @@ type ItemHead struct {
 	Whole bool
 	// Sealed: the body has to be opened before AddBody reads the values.
 	Sealed bool
-	Set   causal.Set
+	Set    causal.Set
 
 	lengths []int // of the values that are none deletions, in order
 	total   int

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
 // Laggards are the processes that do not know a feature level: those that are up, and

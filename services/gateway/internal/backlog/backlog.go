@@ -67,7 +67,8 @@ func (w *Worker) Run(ctx context.Context) error {
 	for wait := time.Duration(0); patience.Sleep(ctx, wait) == nil; {
 		wait = lookEvery
 		order := w.View().Backlog
-		if order != nil && order.Progress.After(&w.at) {
+		// An earlier round comes back with a restored control state.
+		if order != nil && (order.Progress.Round != w.at.Round || order.Progress.After(&w.at)) {
 			w.at = order.Progress
 		}
 		if w.at.Done || w.ordered() == nil {

@@ -13,12 +13,12 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"hangar.example/hangar.git/services/gateway/internal/changes"
+	"hangar.example/hangar.git/services/gateway/internal/seal"
 	"hangar.example/hangar.git/shared/domain/causal"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/turnstile"
-	"hangar.example/hangar.git/services/gateway/internal/seal"
 )
 
 // Limits. What passes them is refused as Invalid.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
@@ -217,6 +218,9 @@ func (t *taking) take(ctx context.Context, b *Backup) error {
 		// A new cluster that nothing was restored into yet: this would be the newest backup.
 		return fmt.Errorf("the store is empty, and %s has a backup of one that was not: bring it back with hangar restore %[1]s, or say --new to go on", t.to)
 	}
+	if err := t.newestKeyring(ctx, b); err != nil {
+		return err
+	}
 	b.Ended, b.Objects, b.Bytes, b.Unreadable = time.Now().UTC(), t.objects.Load(), t.bytes.Load(), t.unreadable
 	if err := t.to.Sync(ctx); err != nil { // what the backup refers to comes before it
 		return err
@@ -229,6 +233,17 @@ func (t *taking) take(ctx context.Context, b *Backup) error {
 		return err
 	}
 	return t.to.Sync(ctx)
+}
+
+// newestKeyring gives a backup the keyring as it is once all rows were read: a key that was made
+// during the backup may seal some of them. No key leaves a keyring, so older records open too.
+func (t *taking) newestKeyring(ctx context.Context, b *Backup) error {
+	now, err := t.from.records(ctx)
+	isKeyring := func(r control.Record) bool { return control.IsKeyring(r.Key) }
+	if i := slices.IndexFunc(now.Records, isKeyring); err == nil && i >= 0 {
+		b.Control = append(slices.DeleteFunc(b.Control, isKeyring), now.Records[i])
+	}
+	return err
 }
 
 // bucket copies what a bucket holds.
