@@ -32,8 +32,9 @@ var minioFiles = []struct{ file, user, password string }{
 	{"10-lifecycle", "backup", "backup-secret"},
 }
 
-// TestMinIOFiles starts each with the names of the images changed, and nothing else.
-func TestMinIOFiles(t *testing.T) {
+// minioImage names the image that takes the place of MinIO's.
+func minioImage(t *testing.T) string {
+	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), "docker", "info").CombinedOutput(); err != nil {
 		t.Skipf("Docker is not here: %s", bytes.TrimSpace(out))
 	}
@@ -41,7 +42,12 @@ func TestMinIOFiles(t *testing.T) {
 	if tag == "" {
 		t.Fatal("HANGAR_IMAGES_TAG names no images: run make compose-test")
 	}
-	server := "hangar-minio:" + tag
+	return "hangar-minio:" + tag
+}
+
+// TestMinIOFiles starts each with the names of the images changed, and nothing else.
+func TestMinIOFiles(t *testing.T) {
+	server := minioImage(t)
 	client := clientImage(t, server)
 	for _, f := range minioFiles {
 		t.Run(f.file, func(t *testing.T) {
