@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"net/url"
@@ -9,19 +10,23 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 )
 
-// toConsole sends a browser that opens the address of S3 to the console, on the same host at
-// another port. It returns nil for all other requests.
-func toConsole(port string, r *httpd.Request) *httpd.Response {
-	if port == "" || r.Method != http.MethodGet || r.RawPath != "/" || r.RawQuery != "" ||
+// console says where the console is: at a URL, or else at a port of the host that was asked. The
+// zero console is nowhere.
+type console struct{ port, url string }
+
+// redirect sends a browser that opens the address of S3 to the console. It returns nil for all
+// other requests.
+func (c console) redirect(r *httpd.Request) *httpd.Response {
+	if c == (console{}) || r.Method != http.MethodGet || r.RawPath != "/" || r.RawQuery != "" ||
 		r.Header("Authorization") != "" || !strings.Contains(r.Header("Accept"), "text/html") {
 		return nil
 	}
 	host := (&url.URL{Host: r.Host}).Hostname()
-	to := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: "/"}
+	to := url.URL{Scheme: "http", Host: net.JoinHostPort(host, c.port), Path: "/"}
 	if r.TLS {
 		to.Scheme = "https"
 	}
 	resp := &httpd.Response{Status: http.StatusTemporaryRedirect}
-	resp.Set("Location", to.String())
+	resp.Set("Location", cmp.Or(c.url, to.String()))
 	return resp
 }

@@ -56,6 +56,7 @@ type Config struct {
 	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Answer /minio/v2/metrics/cluster, /node and /bucket on the S3 API, with the names that dashboards for MinIO ask for: public for everybody, jwt for who has a token of mc admin prometheus generate, empty for nobody"`
 	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Answer mc admin on the S3 API, as MinIO does, for the owner's access key and users with the policy consoleAdmin. A bucket called minio loses what begins with admin/"`
 	ConsolePort    string          `env:"HANGAR_S3_CONSOLE_PORT" desc:"Port of the console, to which browsers are sent that open the address of the S3 API; empty: they get S3's answer"`
+	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"URL to which such browsers are sent in place of that port, for a console behind a proxy"`
 	TLSCert        string          `env:"HANGAR_TLS_CERT" desc:"File with the certificate of the S3 and the K2V API; empty serves plain HTTP"`
 	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the key of that certificate"`
 	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Requests served at once; more are answered with SlowDown"`
@@ -218,7 +219,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	api := s3.New(options)
 	server := httpd.New(httpd.Config{
 		MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: conf,
-	}, edge{api, g.tokens(seen), g.health(), g.metrics(), g.admin(seen), g.cfg.ConsolePort}, log)
+	}, edge{api, g.tokens(seen), g.health(), g.metrics(), g.admin(seen), console{g.cfg.ConsolePort, g.cfg.ConsoleURL}}, log)
 	seen.track(server.Active)
 	g.deps.Telemetry.Health.Register("s3", g.check)
 	g.deps.Telemetry.Health.Warn("seal", g.missingKeys)

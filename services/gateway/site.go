@@ -56,8 +56,8 @@ type edge struct {
 	metrics *minioMetrics
 	// admin answers mc admin; nil: nothing does.
 	admin *minioadmin.API
-	// console is the port to which browsers are sent; empty: nowhere.
-	console string
+	// console is where browsers are sent.
+	console console
 }
 
 // Serve implements httpd.Handler.
@@ -74,7 +74,7 @@ func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if e.admin != nil && minioadmin.Asked(r) {
 		return e.admin.Serve(ctx, r)
 	}
-	if resp := toConsole(e.console, r); resp != nil {
+	if resp := e.console.redirect(r); resp != nil {
 		return resp
 	}
 	return e.API.Serve(ctx, r)

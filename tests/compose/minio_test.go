@@ -56,7 +56,7 @@ func TestMinIOFiles(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(folder, "password"), []byte(f.password), 0o600))
 			must(t, os.MkdirAll(filepath.Join(folder, "store", "uploads"), 0o700))
 			port := freePort(t)
-			d := &deployment{t: t, environ: append(os.Environ(), "COMPOSE_PROJECT_NAME=hangar-test-"+f.file, "MINIO_IMAGE="+server, "MC_IMAGE="+client, "PORT="+port, "FOLDER="+folder)}
+			d := &deployment{t: t, environ: append(os.Environ(), "COMPOSE_PROJECT_NAME=hangar-test-"+f.file, "MINIO_IMAGE="+server, "MC_IMAGE="+client, "PORT=127.0.0.1:"+port, "FOLDER="+folder)}
 			compose := func(args ...string) (string, error) {
 				name, all := composeCommand(append([]string{"-f", "minio/" + f.file + ".yaml"}, args...))
 				return d.command(name, all...)
@@ -87,8 +87,27 @@ func TestMinIOFiles(t *testing.T) {
 			if _, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: aws.String("uploads"), Key: aws.String("a photo")}); err != nil {
 				t.Error(err)
 			}
+			containers, err := compose("ps", "-a", "-q")
+			must(t, err)
+			for id := range strings.FieldsSeq(containers) {
+				awaitSettled(d, id, server)
+			}
 		})
 	}
+}
+
+// awaitSettled waits until the server's container is healthy, or an init container has ended well.
+func awaitSettled(d *deployment, container, server string) {
+	d.t.Helper()
+	const format = "{{.Config.Image}} {{.State.Status}} {{.State.ExitCode}} {{if .State.Health}}{{.State.Health.Status}}{{else}}healthy{{end}}"
+	var state string
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) { // polls Docker
+		state = strings.TrimSpace(d.run("docker", "inspect", "-f", format, container))
+		if state == server+" running 0 healthy" || !strings.HasPrefix(state, server) && strings.HasSuffix(state, " exited 0 healthy") {
+			return
+		}
+	}
+	d.t.Errorf("a container is %s", state)
 }
 
 // clientImage makes an image with MinIO's client and a shell, as init containers use.

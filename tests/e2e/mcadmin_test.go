@@ -49,6 +49,7 @@ func TestMCAdmin(t *testing.T) {
 		{"1.0 MiB", "quota info root/photos"},
 		{"Removed", "admin user remove root app"},
 		{"!", "ls ci/photos"},
+		{"!hangar seal --help", "admin kms key status root"},
 		{"!hangar server --help", "admin config set root region name=x"},
 	} {
 		want, fails := strings.CutPrefix(c.want, "!")

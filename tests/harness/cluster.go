@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -40,7 +41,19 @@ func StartCluster(t testing.TB, args ...string) *Cluster {
 // the environment of all processes.
 func StartClusterOf(t testing.TB, bin string, env []string, args ...string) *Cluster {
 	t.Helper()
-	c := &Cluster{Dir: t.TempDir(), t: t}
+	return startCluster(t, t.TempDir(), bin, env, args)
+}
+
+// StartClusterOn is StartCluster on a folder that may have a cluster from before, with env added.
+func StartClusterOn(t testing.TB, dir string, env []string, args ...string) *Cluster {
+	t.Helper()
+	return startCluster(t, dir, filepath.Dir(Bin(t, "hangar")), env, args)
+}
+
+func startCluster(t testing.TB, dir, bin string, env, args []string) *Cluster {
+	t.Helper()
+	c := &Cluster{Dir: dir, t: t}
+	old := c.load() // such a file says nothing of this start
 	env = append([]string{
 		"HANGAR_ADMIN_TOKEN=" + AdminToken, "HANGAR_DEFAULT_ACCESS_KEY=" + AccessKey,
 		"HANGAR_DEFAULT_SECRET_KEY=" + SecretKey, "HANGAR_DEFAULT_BUCKET=" + Bucket,
@@ -48,7 +61,7 @@ func StartClusterOf(t testing.TB, bin string, env []string, args ...string) *Clu
 	c.p = Run(t, env, filepath.Join(bin, "hangar"), append([]string{"dev", "--data", c.Dir}, args...)...)
 	t.Cleanup(c.p.Stop)
 	deadline := time.Now().Add(2 * startTimeout)
-	for !c.load() {
+	for old && !strings.Contains(c.p.Output(), "Ctrl-C stops it") || !c.load() {
 		select {
 		case <-c.p.done:
 			t.Fatalf("the cluster ended before it served:\n%s", c.p.Output())

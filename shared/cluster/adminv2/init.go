@@ -5,6 +5,7 @@ type Init struct {
 	Nodes           []FirstRole `json:"nodes" jsonschema:"the first layout; ignored if the cluster has a layout"`
 	AccessKeyID     string      `json:"accessKeyId"`
 	SecretAccessKey string      `json:"secretAccessKey"`
+	FormerSecret    string      `json:"formerSecretAccessKey,omitempty" jsonschema:"if the key exists with this secret, secretAccessKey takes its place"`
 	Bucket          string      `json:"bucket,omitempty" jsonschema:"made together with the key, which gets all rights to it"`
 }
 

@@ -71,6 +71,7 @@ func statementOfMinIO(text json.RawMessage) (json.RawMessage, error) {
 	if err := json.Unmarshal(text, &s); err != nil || s == nil {
 		return nil, malformed("Invalid policy syntax.", "%.100s is no object", text)
 	}
+	delete(s, "Principal") // MinIO passes over it, so people attach what they wrote for a bucket
 	for _, element := range []string{"Action", "NotAction"} {
 		if s[element] == nil {
 			continue

@@ -15,7 +15,7 @@ func TestPoliciesWrittenForMinIO(t *testing.T) {
 	}
 	d, err := OfMinIO(
 		text(statement("Allow", `"s3:GetObject","s3:ListenBucketNotification"`), statement("Allow", `"s3:ForceDeleteBucket"`)),
-		text(statement("Allow", `"s3:PutObject","s3:DeleteObject"`)),
+		text(strings.Replace(statement("Allow", `"s3:PutObject","s3:DeleteObject"`), "{", `{"Principal":{"AWS":["*"]},`, 1)),
 		text(statement("Deny", `"s3:DeleteObject"`)),
 	)
 	if err != nil {

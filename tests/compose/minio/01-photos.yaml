@@ -6,7 +6,7 @@ services:
     environment:
       MINIO_ROOT_USER: photos
       MINIO_ROOT_PASSWORD: photos-secret
-    ports: ["${PORT}:9000", "9001"]
+    ports: ["${PORT}:9000", "127.0.0.1::9001"]
     volumes: ["data:/data"]
     healthcheck:
       test: ["CMD", "curl", "-f", "http://localhost:9000/minio/health/live"]

@@ -24,7 +24,7 @@ func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
 		}
 		first.Roles = append(first.Roles, control.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
 	}
-	made, receipt, err := c.s.ops.Init(c.ctx, first)
+	made, receipt, err := c.s.ops.Init(c.ctx, first, in.FormerSecret)
 	if err != nil {
 		return out, err
 	}

@@ -2,14 +2,15 @@ package ops
 
 import (
 	"context"
+	"crypto/subtle"
 
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // Init is Bootstrap by order of an operator, for a cluster of separate processes whose admin
-// service runs already. A key that exists keeps its secret, and the bucket is made only
-// together with the key.
-func (o *Ops) Init(ctx context.Context, in BootstrapInput) (out Bootstrapped, receipt Receipt, err error) {
+// service runs already. A key that exists gets the new secret only from who knows its former
+// secret, and the bucket is made only together with the key.
+func (o *Ops) Init(ctx context.Context, in BootstrapInput, formerSecret string) (out Bootstrapped, receipt Receipt, err error) {
 	v, err := o.store.Sync(ctx, o.mirror)
 	if err != nil {
 		return out, receipt, err
@@ -22,7 +23,10 @@ func (o *Ops) Init(ctx context.Context, in BootstrapInput) (out Bootstrapped, re
 	if err != nil {
 		return out, receipt, err
 	}
-	if deleted || v.Key(in.AccessKey) != nil {
+	switch k := v.Key(in.AccessKey); {
+	case k != nil && subtle.ConstantTimeCompare([]byte(k.Secret), []byte(formerSecret)) == 1:
+		in.Bucket = ""
+	case k != nil || deleted:
 		in.AccessKey, in.SecretKey, in.Bucket, in.LeaveKeys = "", "", "", true
 	}
 	if out, err = o.Bootstrap(ctx, in); err != nil {

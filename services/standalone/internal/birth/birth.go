@@ -34,6 +34,8 @@ type Cluster struct {
 	OfDisks  bool
 	// AccessKey, SecretKey and Bucket to make; with no Bucket none is made.
 	AccessKey, SecretKey, Bucket string
+	// FormerSecret is the key's secret at the start before, if SecretKey was changed since.
+	FormerSecret string
 }
 
 // Made is what Make has found and done.
@@ -59,7 +61,7 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 	if err != nil {
 		return made, fmt.Errorf("the cluster did not come up: %w", err)
 	}
-	in := adminv2.Init{AccessKeyID: c.AccessKey, SecretAccessKey: c.SecretKey, Bucket: c.Bucket}
+	in := adminv2.Init{AccessKeyID: c.AccessKey, SecretAccessKey: c.SecretKey, FormerSecret: c.FormerSecret, Bucket: c.Bucket}
 	for _, n := range s.Nodes {
 		switch {
 		case s.LayoutVersion == 0 && c.OfDisks:
@@ -75,7 +77,7 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 	if err := c.call(ctx, get("ListKeys"), &keys); err != nil {
 		return made, err
 	}
-	if s.LayoutVersion > 0 && slices.ContainsFunc(keys, func(k adminv2.KeyItem) bool { return k.ID == c.AccessKey }) {
+	if s.LayoutVersion > 0 && c.FormerSecret == "" && slices.ContainsFunc(keys, func(k adminv2.KeyItem) bool { return k.ID == c.AccessKey }) {
 		return made, nil
 	}
 	var out adminv2.Initialized

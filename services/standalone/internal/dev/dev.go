@@ -280,11 +280,16 @@ func (o *Options) bringUp(ctx context.Context, c *Cluster) error {
 	if err != nil {
 		return err
 	}
-	made, err := birth.Make(ctx, birth.Cluster{
+	first := birth.Cluster{
 		API: api, Meta: o.Meta, Blocks: o.Blocks,
 		AccessKey: c.AccessKey, SecretKey: c.SecretKey, Bucket: c.Bucket,
 		Capacity: disk.TotalBytes / int64(o.Meta+o.Blocks), // they share it
-	})
+	}
+	// A first start has no such file.
+	if before, err := datadir.ReadAccess(o.Dir); err == nil && before.AccessKey == c.AccessKey && before.SecretKey != c.SecretKey {
+		first.FormerSecret = before.SecretKey
+	}
+	made, err := birth.Make(ctx, first)
 	if err != nil {
 		return fmt.Errorf("%w (logs are in %s)", err, o.Dir)
 	}

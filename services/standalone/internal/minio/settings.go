@@ -46,6 +46,7 @@ var Settings = []Setting{
 		Note: "Console and Admin API. Without it they take some free port, for this machine only"},
 	{Names: []string{"MINIO_CONSOLE_ADDRESS"}, Flag: "console-address", Becomes: "HANGAR_S3_CONSOLE_PORT", translate: port,
 		Note: "Browsers that open the S3 port are sent there"},
+	{Names: []string{"MINIO_BROWSER_REDIRECT_URL"}, Becomes: "HANGAR_S3_CONSOLE_URL", Note: "Where they are sent instead"},
 	{Names: []string{"MINIO_SERVER_URL"}, Becomes: "HANGAR_CONSOLE_S3_URL"},
 	{Names: []string{"MINIO_DOMAIN"}, Becomes: "HANGAR_S3_ROOT_DOMAIN", Note: "Of several domains the first counts",
 		translate: func(v string) string { first, _, _ := strings.Cut(v, ","); return strings.TrimSpace(first) }},
