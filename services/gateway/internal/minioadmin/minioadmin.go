@@ -24,6 +24,8 @@ import (
 
 const (
 	prefix = "/minio/admin/"
+	// kmsPrefix begins the calls of `mc admin kms`.
+	kmsPrefix = "/minio/kms/v1/"
 	// version is that of the API, which all clients of the last years call.
 	version      = "v3/"
 	maxBodyBytes = 128 << 10
@@ -66,7 +68,9 @@ func New(o Options) *API {
 }
 
 // Asked reports whether a request is one for this API.
-func Asked(r *httpd.Request) bool { return strings.HasPrefix(r.RawPath, prefix) }
+func Asked(r *httpd.Request) bool {
+	return strings.HasPrefix(r.RawPath, prefix) || strings.HasPrefix(r.RawPath, kmsPrefix)
+}
 
 var table = webapi.Table{
 	Sentinels: []webapi.Sentinel{
@@ -112,6 +116,9 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 }
 
 func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, error) {
+	if strings.HasPrefix(r.RawPath, kmsPrefix) {
+		return nil, fault.New(fault.NotImplemented, "Hangar does not know this command of MinIO. Instead: hangar seal --help")
+	}
 	command, ok := strings.CutPrefix(strings.TrimPrefix(r.RawPath, prefix), version)
 	if !ok {
 		return nil, fault.New(fault.NotImplemented, "this is version 3 of MinIO's admin API: take a newer client")
