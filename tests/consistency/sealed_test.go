@@ -2,6 +2,7 @@ package consistency
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -119,7 +120,7 @@ func awaitSealed(ctx context.Context, admin string, n *nemesis.Nemesis) error {
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("not sealed: %+v, %w", status, err)
+			return errors.Join(fmt.Errorf("not sealed: %+v", status), err)
 		}
 	}
 }

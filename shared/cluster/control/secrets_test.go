@@ -2,10 +2,12 @@ package control
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -116,21 +118,37 @@ func TestOldSecretsAreWashedOff(t *testing.T) {
 	if err := os.WriteFile(file+".1", []byte(kept.Secret), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	away := filepath.Join(t.TempDir(), "control.export") // of a node that is down during the wash
+	b.sync(s, m)
+	if err := m.Export(away); err != nil {
+		t.Fatal(err)
+	}
 	unlock(m, sealkey.New())
 	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
-	if err := s.Wash(ctx(t)); err == nil || !m.View().Seals().Stored().Stained {
+	pieces, late := 0, errors.New("a process is behind")
+	err := s.Wash(ctx(t), func(context.Context, Revision) error {
+		if pieces++; pieces > 3 {
+			return late
+		}
+		return nil
+	})
+	if left := must[entry](t)(s.read(ctx(t), keyPadding)); !errors.Is(err, late) || pieces != 4 || len(left.value) > 0 {
+		t.Errorf("the padding goes on past a process that is behind, or stays: %v", err)
+	}
+	if err := s.Wash(ctx(t), m.WaitRevision); err == nil || !m.View().Seals().Stored().Stained {
 		t.Error("a wash ended although a secret is in plain")
 	}
 	if n := must[int](t)(s.SealRecords(ctx(t), b.sync(s, m))); n != 1 {
 		t.Errorf("%d records were sealed", n)
 	}
-	if err := s.Wash(ctx(t)); err != nil {
+	if err := s.Wash(ctx(t), m.WaitRevision); err != nil {
 		t.Fatal(err)
 	}
+	b.sync(s, b.mirror(MirrorOptions{PersistTo: away}))
 	for wait := ctx(t); ; time.Sleep(50 * time.Millisecond) { // polls the files of NATS and of the mirror
 		var found []string
 		for _, secret := range []string{kept.Secret, deleted.Secret} {
-			found = append(append(found, holding(b.dir, secret)...), holding(dir, secret)...)
+			found = slices.Concat(found, holding(b.dir, secret), holding(dir, secret), holding(filepath.Dir(away), secret))
 		}
 		if found == nil {
 			break

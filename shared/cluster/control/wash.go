@@ -22,21 +22,12 @@ const (
 //
 // Deleted markers of padding fill the present file, and then each record is written again as it
 // is, by compare-and-set. So a wash changes nothing, loses to any other writer, and may be cut
-// short and repeated.
-func (s *Store) Wash(ctx context.Context) error {
+// short and repeated. applied returns nil once all live processes have applied a revision.
+func (s *Store) Wash(ctx context.Context, applied func(context.Context, Revision) error) error {
 	secrets := s.seals().Stored().Secrets
-	last, err := s.read(ctx, keyPadding)
+	rev, err := s.pad(ctx, applied)
 	if err != nil {
 		return err
-	}
-	rev, padding := last.rev, make([]byte, paddingBytes)
-	for i := range paddings + 1 {
-		if i == paddings {
-			padding = nil
-		}
-		if rev, err = s.write(ctx, keyPadding, entry{value: padding, marker: true}, rev); err != nil {
-			return err
-		}
 	}
 	v, err := s.Sync(ctx, s.mirror)
 	if err != nil {
@@ -56,6 +47,31 @@ func (s *Store) Wash(ctx context.Context) error {
 	}
 	_, err = s.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Washed(secrets) })
 	return err
+}
+
+// pad fills the present file of the stream, and returns the revision of an empty marker behind the
+// padding. Each piece waits until all have the piece before: a mirror that is n revisions behind
+// asks for the newest record n times, which would flood its line.
+func (s *Store) pad(ctx context.Context, applied func(context.Context, Revision) error) (Revision, error) {
+	last, err := s.read(ctx, keyPadding)
+	if err != nil {
+		return 0, err
+	}
+	rev, filled := last.rev, len(last.value) > 0
+	piece := entry{value: make([]byte, paddingBytes), marker: true}
+	err = applied(ctx, s.mirror.View().Revision)
+	for i := 0; i < paddings && err == nil; i++ {
+		var next Revision
+		if next, err = s.write(ctx, keyPadding, piece, rev); err == nil {
+			rev, filled = next, true
+			err = applied(ctx, rev)
+		}
+	}
+	if !filled {
+		return 0, err
+	}
+	rev, emptied := s.remove(ctx, keyPadding, rev)
+	return rev, errors.Join(err, emptied)
 }
 
 // wash removes the older copies, which may hold secrets in plain. The newest copy stays until it

@@ -19,7 +19,7 @@ const (
 	firstRepeat, longestRepeat = 30 * time.Second, 24 * time.Hour
 	// importQuiet is how long a restore has to be silent before its rows are looked at.
 	importQuiet = 5 * time.Second
-	// barrierTimeout bounds the wait for processes that have yet to see the keyring.
+	// barrierTimeout bounds the wait for processes that have yet to see a change.
 	barrierTimeout = 10 * time.Second
 )
 
@@ -97,9 +97,14 @@ func (k *Keeper) worker(ctx context.Context, v *control.View) (object.NodeID, er
 	if len(able) == 0 || slices.ContainsFunc(able, func(p Process) bool { return p.ID == v.Backlog.Gateway }) {
 		return v.Backlog.Gateway, nil
 	}
+	return able[0].ID, k.applied(ctx, v.Revision)
+}
+
+// applied returns nil once every live process has applied rev.
+func (k *Keeper) applied(ctx context.Context, rev control.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	return able[0].ID, k.Fleet.Barrier(ctx, v.Revision)
+	return k.Fleet.Barrier(ctx, rev)
 }
 
 // progress is how far the round of a backlog has come, by the newest word of a gateway.

@@ -193,7 +193,7 @@ func (k *Keeper) wash(ctx context.Context) error {
 	if !v.Seals().Stored().Stained || v.Seals() != k.checkedBy || v.Layout != nil && v.Layout.Change != nil {
 		return nil
 	}
-	if err := k.Store.Wash(ctx); err != nil {
+	if err := k.Store.Wash(ctx, k.applied); err != nil {
 		return err
 	}
 	k.Log.InfoContext(ctx, "old revisions of the control state were removed")
