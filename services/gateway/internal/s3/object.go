@@ -118,7 +118,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 		return nil, err
 	}
 	info, reader, err := a.Store.Get(c.ctx, in)
-	if c.listed && !c.reads(&info) { // whatever else there is to say of it
+	if c.barred(&info, err) { // whatever else there is to say of it
 		if reader != nil {
 			err = reader.Close()
 		}
@@ -199,7 +199,7 @@ func (a *API) checkIfRange(c *call, in *objects.GetInput) error {
 		return nil
 	}
 	info, err := a.Store.Head(c.ctx, in.Location)
-	if c.listed && !c.reads(&info) {
+	if c.barred(&info, err) {
 		return fail(accessDenied, "")
 	}
 	if err != nil {
