@@ -4,7 +4,17 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/access"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
 )
+
+// barred reports whether a caller whom only an object's access control list could let in stays
+// out, after a read that gave info and err. A caller who may list learns that an object is missing.
+func (c *call) barred(info *objects.Info, err error) bool {
+	if !c.listed || c.reads(info) {
+		return false
+	}
+	return err == nil || describe(err).Name != noSuchKey.Name || !c.mayMiss(c.at)
+}
 
 // mayMiss reports whether somebody may know that an object is not there: who may list the
 // bucket, or in it what begins with the object's name or its folder.

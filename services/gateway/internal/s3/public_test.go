@@ -73,3 +73,23 @@ func TestObjectsShownByTheirLists(t *testing.T) {
 		t.Errorf("what was shown before: %d", a.StatusCode)
 	}
 }
+
+// TestListersLearnOfMissingObjects: where everybody may list a bucket, a missing object is 404
+// for everybody, as at AWS, and a private object stays 403.
+func TestListersLearnOfMissingObjects(t *testing.T) {
+	e := start(t, setup{})
+	b := *e.dir.buckets[bucket]
+	b.Ownership = setting.ObjectWriter
+	var err error
+	if b.Policy, err = policy.ForBucket([]byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:ListBucket",
+		"Resource":"arn:aws:s3:::photos","Condition":{"StringLike":{"s3:prefix":"public/*"}}}]}`), bucket); err != nil {
+		t.Fatal(err)
+	}
+	e.dir.put(bucket, b)
+	e.wants("a private object", e.request(owner, "PUT", "/photos/public/hidden", []byte("h")), 200)
+	for _, header := range [][]string{nil, {"Range", "bytes=9-"}, {"Range", "bytes=0-0", "If-Range", `"x"`}, {"If-Match", `"x"`}} {
+		e.unsigned("GET", "/photos/public/none", "", header...).want(t, "missing", 404, "NoSuchKey")
+		e.unsigned("GET", "/photos/public/hidden", "", header...).want(t, "private", 403, "AccessDenied")
+		e.unsigned("GET", "/photos/other/none", "", header...).want(t, "missing in another folder", 403, "AccessDenied")
+	}
+}
