@@ -54,7 +54,7 @@ async function show() {
   } catch (e) {
     if (mine !== turn) return;
     if (e.status === 403 && !(await own('me').catch(() => null))) { signIn(); return; }
-    fill(place, el('h1', {}, 'That did not work'), el('p', { class: 'bad' }, e.message), el('button', { onclick: show }, 'Try again'));
+    fill(place, el('h1', {}, 'The page could not be loaded'), el('p', { class: 'bad' }, e.message), el('button', { onclick: show }, 'Try again'));
   }
   const title = main.querySelector('h1');
   if (title) {

@@ -5,7 +5,7 @@ import { icon } from './chart.js';
 import { replication } from './replication.js';
 import { browse } from './list.js';
 import { settings, documents, setting, open } from './settings.js';
-import { create as createKey, secret, label, rights } from './keys.js';
+import { create as createKey, newKey, secret, label, rights } from './keys.js';
 
 export default async function buckets(place, parts, me) {
   if (parts[0] && (parts[1] === 'files' || me.kind === 'key')) {
@@ -29,7 +29,7 @@ async function mine(place, me) {
   const files = (b) => (me.folders?.[b.name] || ['']).map((f, i) => [i > 0 && ', ', el('a', { href: link('buckets', b.name, 'files', ...f ? [f] : []) }, f ? `${b.name}/${f}` : b.name)]);
   frame(place, me.createBucket && createOwn, all.length > 0 && browse('my buckets', all, { first: 0, found: (b) => [b.name, ...me.folders?.[b.name] || []], none: 'No bucket has such a name.',
     columns: [{ title: 'Name', class: 'name', cell: files, by: (b) => b.name }, { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created }] }),
-  'This key has no access to a bucket yet. Whoever runs the cluster can grant it.');
+  'This key has no access to a bucket yet. The operator of the cluster can grant access.');
 }
 
 // access says who may use a bucket, shortly.
@@ -39,7 +39,22 @@ function access(info) {
     keys.slice(0, 2).map((k, i) => [i > 0 && ', ', named(k.name || k.accessKeyId)]), keys.length > 2 && ` and ${count(keys.length - 2)} more`, keys.length === 0 && 'no key'];
 }
 
+const reload = () => dispatchEvent(new Event('hashchange'));
+const purpose = 'No bucket yet. Buckets hold files, and keys are granted access to buckets.';
+
 async function list(place) {
+  frame(place, may('CreateBucket') && create, await listed('buckets'), purpose);
+}
+
+// summary is the list as the overview shows it: everyday jobs begin there.
+export async function summary() {
+  return el('section', { class: 'card', 'aria-label': 'Buckets' }, el('div', { class: 'row' }, el('h2', {}, 'Buckets'),
+    el('span', { class: 'end row' }, may('CreateKey') && el('button', { onclick: newKey }, 'New key'), may('CreateBucket') && el('button', { onclick: create }, 'New bucket'))),
+  await listed('buckets of the overview', 5) || el('p', { class: 'dim' }, purpose));
+}
+
+// listed is the table of all buckets, or false if there are none.
+async function listed(name, pageSize) {
   const all = await get('ListBuckets');
   const infos = new Map();
   const told = may('ListBucketsInfo');
@@ -49,13 +64,19 @@ async function list(place) {
   };
   const of = (words) => (b) => infos.has(b.id) ? words(infos.get(b.id)) : '…';
   const number = (pick) => (b) => infos.has(b.id) ? pick(infos.get(b.id)) : 0;
+  const quota = (i) => {
+    const s = setting('maxBytes');
+    const words = s.words(i.settings.maxBytes);
+    return may('UpdateBucket') ? el('button', { class: 'plain', 'aria-label': `Quota of ${nameOf(i)}: ${words}`, onclick: () => edit(i, s, reload) }, words) : words;
+  };
   const columns = [{ title: 'Name', class: 'name', cell: (b) => el('a', { href: link('buckets', b.id) }, nameOf(b)), by: nameOf },
     ...told ? [{ title: 'Objects', class: 'number optional', cell: of((i) => count(i.objects)), by: number((i) => i.objects), learns: true },
-      { title: 'Size', class: 'number', cell: of((i) => [bytes(i.bytes), i.settings.maxBytes && el('span', { class: 'dim small optional' }, ` of ${bytes(i.settings.maxBytes)}`)]), by: number((i) => i.bytes), learns: true },
+      { title: 'Size', class: 'number', cell: of((i) => bytes(i.bytes)), by: number((i) => i.bytes), learns: true },
+      { title: 'Quota', class: 'number optional', cell: of(quota) },
       { title: 'Access', class: 'optional', cell: of(access) }] : [],
     { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created },
     { title: '', cell: (b) => el('a', { href: link('buckets', b.id, 'files'), 'aria-label': 'Files of ' + nameOf(b) }, 'Files') }];
-  frame(place, may('CreateBucket') && create, all.length > 0 && browse('buckets', all, { columns, first: 0, found: names, learn, none: 'No bucket has such a name.' }), 'A bucket holds files, and says who has access to them.');
+  return all.length > 0 && browse(name, all, { columns, first: 0, found: names, learn, none: 'No bucket has such a name.', pageSize });
 }
 
 const nameField = ['name', 'Name', { required: true, minlength: 3, maxlength: 63, pattern: '[a-z0-9][a-z0-9.\\-]*', spellcheck: 'false', autocapitalize: 'off' }, 'Lowercase letters, digits, dots and hyphens.'];
@@ -70,18 +91,18 @@ const everything = { read: true, write: true, owner: true };
 async function create() {
   const keys = may('ListKeys') && may('AllowBucketKey') ? await get('ListKeys') : [];
   const v = await form('New bucket', [nameField,
-    may('CreateKey') && may('AllowBucketKey') && ['make', 'New key for it', { type: 'checkbox' }, 'With the name of the bucket. Its secret is shown next.'],
+    may('CreateKey') && may('AllowBucketKey') && ['make', 'Create a key for the bucket', { type: 'checkbox' }, 'The key gets the name of the bucket. The secret key is shown next.'],
     keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write, and to change settings.'],
-    ['versioning', 'Versioning', { type: 'checkbox' }, 'What is overwritten or deleted can be restored.'],
+    ['versioning', 'Versioning', { type: 'checkbox' }, 'Overwritten and deleted files can be restored.'],
     ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'Also stops ransomware. Empty for no lock.'],
-    ['public', 'Public', { type: 'checkbox' }, 'Anyone who knows the address of a file can read it, without a key.'],
+    ['public', 'Public', { type: 'checkbox' }, 'Anyone can read files by their address, without a key.'],
     ['quota', 'Quota', { reads: size, placeholder: '500GB' }, 'Empty for no limit.'],
   ], 'Create');
   if (!v) return;
   const chosen = {};
   if (v.versioning || v.lock) chosen.versioning = 'Enabled';
   if (v.lock) chosen.objectLock = setting('objectLock').parse({ days: v.lock, mode: 'GOVERNANCE' });
-  if (v.public) chosen.policy = setting('policy').parse({ who: 'all', folder: '' }, null, v.name);
+  if (v.public) chosen.policy = setting('policy').parse({ folder: '' }, null, v.name);
   if (v.quota) chosen.maxBytes = v.quota;
   await attempt(async () => {
     const b = await post('CreateBucket', { globalAlias: v.name });
@@ -89,7 +110,7 @@ async function create() {
     const made = v.make && await post('CreateKey', { name: v.name });
     for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: b.id, accessKeyId, permissions: everything });
     if (Object.keys(chosen).length) await post('UpdateBucket', { settings: chosen }, { id: b.id });
-    dispatchEvent(new Event('hashchange'));
+    reload();
     if (made) await secret(made, v.name);
   }, ['Bucket ', named(v.name), ' created.']);
 }
@@ -112,7 +133,7 @@ function grants(b, id, again) {
 
 async function grant(b, again) {
   const keys = (await get('ListKeys')).filter((k) => !k.expired);
-  if (keys.length === 0) { await confirm('There is no key yet', ['Create one with New key.'], 'OK'); return; }
+  if (keys.length === 0) { await confirm('There is no key yet', ['Choose New key to create a key.'], 'OK'); return; }
   const v = await form('Grant access', [['key', 'Key', keys.map((k) => [k.id, label(k, keys)])], ['read', 'Read', { type: 'checkbox', checked: true }, 'List and download.'],
     ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'], ['owner', 'Owner', { type: 'checkbox' }, 'Change settings, and delete the bucket.']], 'Grant');
   if (v && await attempt(() => post('AllowBucketKey', { bucketId: b.id, accessKeyId: v.key, permissions: { read: v.read, write: v.write, owner: v.owner } }),
@@ -126,29 +147,34 @@ async function one(place, id, me) {
     el('div', { class: 'head' }, el('h1', {}, nameOf(b)), el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Unfinished uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
-    grants(b, id, again), configured(b, id, again), replication(id), called(b, id, me, again));
+    grants(b, id, again), configured(b, again), replication(id), called(b, id, me, again));
 }
 
-// configured are the settings of a bucket. Where a change has consequences they are said first.
-function configured(b, id, again) {
-  const save = (title, chosen) => attempt(async () => { await post('UpdateBucket', { settings: chosen }, { id }); again(); }, [`${title} of `, named(nameOf(b)), ' changed.']);
-  const write = async ([name, title]) => {
-    const now = b.settings[name] === undefined ? '' : JSON.stringify(b.settings[name], null, 2);
-    const v = await form(title, [['value', 'As the Admin API has it (JSON)', { rows: 14, text: now, spellcheck: 'false', reads: (text) => text.trim() ? JSON.parse(text) : null }, 'Empty removes it.']], 'Next');
-    const text = (t) => el('pre', {}, t || 'nothing');
-    if (v && await confirm(title, [['Now:', text(now)], ['Then:', text(v.value === null ? '' : JSON.stringify(v.value, null, 2))]], 'Change it')) await save(title, { [name]: v.value });
-  };
-  const edit = async (s) => {
-    const now = b.settings[s.name];
-    if (s.simple && !s.simple(now)) { write([s.name, s.title]); return; }
-    const v = await form(s.title, s.fields(now), s.sure ? 'Next' : 'Save');
-    if (!v) return;
-    const then = s.parse(v, now, nameOf(b));
-    if (!s.sure || await change(s.title, s.words(now), s.words(then), s.sure(then))) await save(s.title, { ...s.with, [s.name]: then });
-  };
+const save = (b, title, chosen, again) => attempt(async () => { await post('UpdateBucket', { settings: chosen }, { id: b.id }); again(); }, [`${title} of `, named(nameOf(b)), ' changed.']);
+
+// write changes a setting as JSON.
+async function write(b, [name, title], again) {
+  const now = b.settings[name] === undefined ? '' : JSON.stringify(b.settings[name], null, 2);
+  const v = await form(title, [['value', 'JSON, as in the Admin API', { rows: 14, text: now, spellcheck: 'false', reads: (text) => text.trim() ? JSON.parse(text) : null }, 'Empty removes the setting.']], 'Next');
+  const text = (t) => el('pre', {}, t || 'nothing');
+  if (v && await confirm(title, [['Now:', text(now)], ['Then:', text(v.value === null ? '' : JSON.stringify(v.value, null, 2))]], 'Save')) await save(b, title, { [name]: v.value }, again);
+}
+
+// edit changes a setting by its form. Consequences are said before the change.
+async function edit(b, s, again) {
+  const now = b.settings[s.name];
+  if (s.simple && !s.simple(now)) { await write(b, [s.name, s.title], again); return; }
+  const v = await form(`${s.title} of ${nameOf(b)}`, s.fields(now), s.action?.(now) || (s.sure ? 'Next' : 'Save'), s.warning && el('p', { class: 'warn' }, s.warning));
+  if (!v) return;
+  const then = s.parse(v, now, nameOf(b));
+  if (!s.sure || await change(s.title, s.words(now), s.words(then), s.sure(then))) await save(b, s.title, { ...s.with, [s.name]: then }, again);
+}
+
+// configured are the settings of a bucket.
+function configured(b, again) {
   const mayChange = may('UpdateBucket');
-  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name]), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(s) }, 'Change')])),
-    mayChange && el('details', {}, el('summary', { class: 'dim small' }, 'Edit as JSON'), el('div', { class: 'row' }, documents.map((d) => el('button', { onclick: () => write(d) }, d[1])))));
+  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name]), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s, again) }, 'Change')])),
+    mayChange && el('details', {}, el('summary', { class: 'dim small' }, 'Edit as JSON'), el('div', { class: 'row' }, documents.map((d) => el('button', { onclick: () => write(b, d, again) }, d[1])))));
 }
 
 // called are the names of a bucket, and its end.
@@ -162,13 +188,13 @@ function called(b, id, me, again) {
     if (v && await confirm('Remove the alias?', [['Programs no longer find the bucket as ', named(v.name), '.']], 'Remove', true) && await attempt(() => post('RemoveBucketAlias', { bucketId: id, globalAlias: v.name }), ['Alias ', named(v.name), ' removed.'])) again();
   };
   const drop = async () => {
-    if (await confirm('Delete unfinished uploads?', ['Those that began more than a day ago are deleted. Whoever still sends one has to begin again.'], 'Delete') && await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Unfinished uploads deleted.')) again();
+    if (await confirm('Delete unfinished uploads?', ['Uploads that began more than a day ago are deleted, also if a client still sends parts.'], 'Delete') && await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Unfinished uploads deleted.')) again();
   };
   const end = async () => {
-    if (!await confirm('Delete the bucket?', [[named(nameOf(b)), ' has to be empty.'], 'Its aliases and settings are deleted too.'], 'Delete', true)) return;
+    if (!await confirm('Delete the bucket?', [[named(nameOf(b)), ' has to be empty.'], 'Aliases and settings of the bucket are deleted too.'], 'Delete', true)) return;
     await attempt(async () => { await post('DeleteBucket', undefined, { id }); go('buckets'); }, ['Bucket ', named(nameOf(b)), ' deleted.']);
   };
-  return el('section', { class: 'card' }, el('h2', {}, 'Names and address'), el('dl', { class: 'facts' }, el('dt', {}, 'Aliases'), el('dd', {}, b.globalAliases.join(', ') || 'none that all keys know'), el('dt', {}, 'Address'), el('dd', {}, `${me.s3}/${nameOf(b)}`), el('dt', {}, 'ID'), el('dd', {}, b.id), el('dt', {}, 'Created'), el('dd', {}, ago(b.created))),
+  return el('section', { class: 'card' }, el('h2', {}, 'Names and address'), el('dl', { class: 'facts' }, el('dt', {}, 'Aliases'), el('dd', {}, b.globalAliases.join(', ') || 'no global alias'), el('dt', {}, 'Address'), el('dd', {}, `${me.s3}/${nameOf(b)}`), el('dt', {}, 'ID'), el('dd', {}, b.id), el('dt', {}, 'Created'), el('dd', {}, ago(b.created))),
     el('div', { class: 'row' }, copy(`aws --endpoint-url ${me.s3} s3 ls s3://${nameOf(b)}/`, 'Copy an aws command'), may('AddBucketAlias') && el('button', { onclick: add }, 'Add an alias'), may('RemoveBucketAlias') && b.globalAliases.length > 1 && el('button', { onclick: remove }, 'Remove an alias'),
       may('CleanupIncompleteUploads') && b.unfinishedUploads > 0 && el('button', { onclick: drop }, 'Delete unfinished uploads'), may('DeleteBucket') && el('button', { class: 'danger end', onclick: end }, 'Delete bucket')));
 }

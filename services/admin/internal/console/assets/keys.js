@@ -3,6 +3,7 @@ import { el, fill, get, post, ago, form, confirm, dialog, attempt, copy, named }
 import { go, link, may, me } from './app.js';
 import { icon } from './chart.js';
 import { browse } from './list.js';
+import { policyFolder } from './settings.js';
 
 export default (place, parts) => parts[0] ? one(place, parts[0]) : list(place);
 
@@ -37,10 +38,23 @@ async function list(place) {
       i.permissions.createBucket && [buckets.length > 0 && '; ', 'creates buckets'], !buckets.length && !i.permissions.createBucket && (i.policy ? 'by policy' : 'none')];
   };
   const columns = [{ title: 'Name', class: 'name', cell: (k) => el('a', { href: link('keys', k.id) }, nameOf(k)), by: nameOf }, ...told ? [{ title: 'Access', class: 'name', cell: accessOf }] : [],
-    { title: 'ID', class: 'optional', cell: (k) => k.id, by: (k) => k.id }, { title: 'Created', class: 'optional when', cell: (k) => ago(k.created), by: (k) => k.created || '' }, { title: 'Expires', class: 'optional when', cell: ends, by: (k) => k.expiration || '9' }];
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: () => attempt(async () => { const k = await create(); if (k) go('keys', k.accessKeyId); }) }, 'New key')),
-    all.length === 0 ? el('div', { class: 'card empty' }, icon('keys'), el('p', {}, 'Programs and people use buckets with an access key. Give each its own: then one can be revoked without the others noticing.'))
+    { title: 'ID', class: 'optional', cell: (k) => k.id, by: (k) => k.id }, { title: 'Created', class: 'optional when', cell: (k) => ago(k.created), by: (k) => k.created || '' }, { title: 'Expires', class: 'optional when', cell: ends, by: (k) => k.expiration || '9' },
+    ...may('DeleteKey') ? [{ title: '', class: 'optional does', cell: (k) => el('button', { class: 'plain bad', 'aria-label': 'Delete ' + label(k, all), onclick: async () => { if (await remove(k.id, label(k, all))) attempt(() => list(place)); } }, 'Delete') }] : []];
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: newKey }, 'New key')),
+    all.length === 0 ? el('div', { class: 'card empty' }, icon('keys'), el('p', {}, 'Programs and people use buckets with an access key. With a key for each program, access can be revoked for a single program.'))
       : el('div', { class: 'card' }, browse('keys', all, { columns, first: 0, found: (k) => [k.name, k.id], learn, none: 'No key has such a name.' })));
+}
+
+export const newKey = () => attempt(async () => {
+  const page = location.hash;
+  const k = await create();
+  if (k && location.hash === page) go('keys', k.accessKeyId); // whoever went to another page stays there
+});
+
+// remove deletes a key after asking, and says whether the key is gone.
+async function remove(id, name) {
+  return await confirm('Delete the key?', [['Programs that use ', named(name), ' are refused at once.'], 'Files that were stored with the key stay.'], 'Delete', true)
+    && attempt(async () => { await post('DeleteKey', undefined, { id }); return true; }, ['Key ', named(name), ' deleted.']);
 }
 
 const until = (days) => new Date(Date.now() + days * 864e5).toISOString();
@@ -49,10 +63,10 @@ const until = (days) => new Date(Date.now() + days * 864e5).toISOString();
 export async function create(given) {
   const grants = may('AllowBucketKey');
   const buckets = given ? [given] : may('ListBuckets') && grants ? (await get('ListBuckets')).map((b) => ({ id: b.id, name: b.globalAliases[0] || b.id })) : [];
-  const v = await form(given ? `New key for ${given.name}` : 'New key', [['name', 'Name', { required: true, placeholder: 'phone' }, 'Who or what uses it.'],
-    !given && buckets.length > 0 && ['bucket', 'Bucket', [['', 'None yet'], ...buckets.map((b) => [b.id, b.name])], 'More can be granted later.'],
+  const v = await form(given ? `New key for ${given.name}` : 'New key', [['name', 'Name', { required: true, placeholder: 'phone' }, 'The person or program that uses the key.'],
+    !given && buckets.length > 0 && ['bucket', 'Bucket', [['', 'None yet'], ...buckets.map((b) => [b.id, b.name])], 'Access to more buckets can be granted later.'],
     buckets.length > 0 && ['read', 'Read', { type: 'checkbox', checked: true }, 'List and download.'], buckets.length > 0 && ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'],
-    buckets.length > 0 && ['folder', 'Only this folder', { placeholder: 'incoming/', spellcheck: 'false', reads: folder }, 'Empty for the whole bucket.'],
+    buckets.length > 0 && ['folder', 'Only this folder', { placeholder: 'incoming/', spellcheck: 'false', reads: policyFolder }, 'Empty for the whole bucket.'],
     ['days', 'Expires after days', { type: 'number', min: 1 }, 'Empty: never.'], !given && ['make', 'May create buckets', { type: 'checkbox' }]], 'Create');
   if (!v) return undefined;
   const bucket = given || buckets.find((b) => b.id === v.bucket);
@@ -64,13 +78,6 @@ export async function create(given) {
   if (bucket && !v.folder && (v.read || v.write)) await attempt(() => post('AllowBucketKey', { bucketId: bucket.id, accessKeyId: k.accessKeyId, permissions: { read: v.read, write: v.write, owner: false } }));
   await secret(k, bucket?.name, v.folder);
   return k;
-}
-
-// folder reads one as people type it: a slash ends it, or it would open what begins alike.
-function folder(text) {
-  if (/[*?$]/.test(text)) throw new Error('A folder cannot have any of * ? $ in its name.');
-  const name = text.trim().replace(/^\/+/, '');
-  return name && !name.endsWith('/') ? name + '/' : name;
 }
 
 // quoted is a word of a shell.
@@ -98,13 +105,11 @@ async function one(place, id) {
   const rename = async () => { const v = await form('Rename the key', [['name', 'Name', { required: true, value: k.name }]], 'Rename'); if (v) update({ name: v.name }); };
   const expire = async () => { const v = await form('Expiry', [['days', 'Days from now', { type: 'number', min: 1 }, 'Empty: the key never expires.']], 'Save'); if (v) update(v.days ? { expiration: until(v.days) } : { neverExpires: true }); };
   const renew = async () => {
-    if (!await confirm('Make a new secret?', ['Programs go on with the old secret for a week. Give them the new one in that time.'], 'Make a new secret')) return;
+    if (!await confirm('Make a new secret?', ['Programs go on with the old secret for a week. Give them the new secret within that week.'], 'Make a new secret')) return;
     const renewed = await attempt(() => post('RenewKey', {}, { id }));
     if (renewed) { await secret(renewed, usable(k)[0] && bucketName(usable(k)[0])); again(); }
   };
-  const end = async () => {
-    if (await confirm('Delete the key?', [['Programs that use ', named(name), ' are refused at once.'], 'Nothing that it stored is deleted.'], 'Delete', true)) await attempt(async () => { await post('DeleteKey', undefined, { id }); go('keys'); }, ['Key ', named(name), ' deleted.']);
-  };
+  const end = async () => { if (await remove(id, name)) go('keys'); };
   const creates = k.permissions.createBucket;
   const columns = [{ title: 'Bucket', class: 'name', cell: (b) => el('a', { href: link('buckets', b.id) }, bucketName(b)), by: bucketName }, { title: 'Folder', class: 'optional name', cell: (b) => parts(b) || 'all' }, { title: 'Access', cell: access }];
   fill(place, el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name)),

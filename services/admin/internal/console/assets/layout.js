@@ -6,7 +6,7 @@ import { safer, witnessDuty } from './safety.js';
 
 const services = { blocks: 'Files', meta: 'Metadata' };
 // safe says what so many copies are good for.
-const safe = ({ copies, mayBeLost: lost, mayBeAway: away }) => `${copies === 1 ? 'One copy' : copies + ' copies'} of everything: ${lost.nodes ? `nothing is lost with any ${plural(lost.nodes, 'disk')}` : 'what is on a disk is lost with it'}, and ${away.nodes ? `all goes on while any ${plural(away.nodes, 'node')} is away` : 'while a node is away, what it holds cannot be used'}.`;
+const safe = ({ copies, mayBeLost: lost, mayBeAway: away }) => `${copies === 1 ? 'One copy' : copies + ' copies'} of everything: ${lost.nodes ? `nothing is lost with any ${plural(lost.nodes, 'disk')}` : 'a dead disk loses data'}, and ${away.nodes ? `all goes on while any ${plural(away.nodes, 'node')} is away` : 'the data of a node that is down cannot be used'}.`;
 
 const called = (id, n) => n?.hostname || id.slice(0, 16);
 
@@ -15,7 +15,7 @@ export default async function layout(place) {
   const picture = el('div', {});
   const mayStage = may('UpdateClusterLayout');
   let dragged = null;
-  const stage = async (change, text) => { await attempt(() => post('UpdateClusterLayout', { roles: [change] }), text || 'Staged. Nothing moves before you apply it.'); draw(); };
+  const stage = async (change, text) => { await attempt(() => post('UpdateClusterLayout', { roles: [change] }), text || 'Change staged. No data moves before you choose Apply.'); draw(); };
 
   const box = (r, n, staged, zones) => {
     const new_ = staged && !staged.remove ? staged : null;
@@ -41,7 +41,7 @@ export default async function layout(place) {
     const idle = status.nodes.filter((n) => !n.role && (n.service === 'meta' || n.service === 'blocks'));
     const disk = (n) => (n.dataPartition || n.metadataPartition)?.total;
     const arrives = [...staged.values()].filter((c) => !c.remove && !l.roles.some((r) => r.id === c.id));
-    redraw(picture, el('p', { class: 'dim' }, `Room for ${bytes(room)} of files in all. ${l.parameters?.copies > 1 ? `There are ${l.parameters.copies} copies of everything, in different zones as far as possible.` : 'There is one copy of everything: what is on a disk is lost with it.'}${mayStage ? ' Drag a node to another zone, or choose Change.' : ''}`),
+    redraw(picture, el('p', { class: 'dim' }, `Room for ${bytes(room)} of files in all. ${l.parameters?.copies > 1 ? `There are ${l.parameters.copies} copies of everything, in different zones as far as possible.` : 'There is one copy of everything: a dead disk loses data.'}${mayStage ? ' Drag a node to another zone, or choose Change.' : ''}`),
       el('div', { class: 'zones' }, [...zones].sort(([a], [b]) => a.localeCompare(b)).map(([zone, roles]) => {
         const e = el('section', { class: 'card drop', 'aria-label': 'Zone ' + zone, ondragover: (ev) => { if (dragged && dragged.zone !== zone) { ev.preventDefault(); e.classList.add('over'); } }, ondragleave: () => e.classList.remove('over'),
           ondrop: (ev) => { ev.preventDefault(); e.classList.remove('over'); if (dragged) stage({ id: dragged.id, zone, capacity: staged.get(dragged.id)?.capacity || dragged.capacity, tags: dragged.tags || [] }); } },
@@ -64,7 +64,7 @@ export default async function layout(place) {
     if (Number(v.copies) !== copies) parameters.copies = Number(v.copies);
     if (v.zones !== String(least)) parameters.zoneRedundancy = v.zones ? { atLeast: Number(v.zones) } : 'maximum';
     if (v.consistency !== now) {
-      if (!await changed('Consistency', now, v.consistency, v.consistency === 'dangerous' && 'What was stored can be lost with one disk.')) return;
+      if (!await changed('Consistency', now, v.consistency, v.consistency === 'dangerous' && 'Acknowledged writes can be lost with a single disk.')) return;
       parameters.consistency = v.consistency;
     }
     if (Object.keys(parameters).length) await attempt(() => post('UpdateClusterLayout', { parameters }), 'Layout options changed.');
@@ -78,8 +78,8 @@ export default async function layout(place) {
 
 async function edit(r, n, zones, stage) {
   const known = r.service !== undefined;
-  const v = await form(`${services[n?.service || r.service]} on ${called(r.id, n)}`, [['zone', 'Zone', { value: r.zone || '', required: true, spellcheck: 'false' }, 'What fails together is one zone: a room, a house. ' + (zones.length ? `There are: ${zones.join(', ')}.` : '')],
-    ['capacity', 'Capacity', { ...sized(r.capacity), required: true, placeholder: '4TB' }], known && ['remove', 'Remove it from the cluster', { type: 'checkbox' }, 'Its data moves to the others first. Leave it running until that is done.']], 'Stage');
+  const v = await form(`${services[n?.service || r.service]} on ${called(r.id, n)}`, [['zone', 'Zone', { value: r.zone || '', required: true, spellcheck: 'false' }, 'Nodes that fail together are a zone: a room, a house. ' + (zones.length ? `Zones so far: ${zones.join(', ')}.` : '')],
+    ['capacity', 'Capacity', { ...sized(r.capacity), required: true, placeholder: '4TB' }], known && ['remove', 'Remove the node from the cluster', { type: 'checkbox' }, 'The data moves to other nodes first. Leave the node running until the layout change is done.']], 'Stage');
   if (v) stage(v.remove ? { id: r.id, remove: true } : { id: r.id, zone: v.zone.trim(), capacity: v.capacity, tags: r.tags || [] });
 }
 
@@ -94,12 +94,12 @@ async function preview(l, nodes, draw) {
     o.copiedBytes > 0 ? `${bytes(o.copiedBytes)} move while everything goes on. At ${o.mbit} Mbit/s that takes ${span(o.seconds)}.` : 'Nothing has to move.',
     files && `Each file lies in at least ${plural(files.leastZonesOfAPartition, 'zone')}.`].filter(Boolean);
   const apply = async () => {
-    if (!await confirm('Apply the changes?', [...says, 'Leave all nodes running until it is done.'], 'Apply')) return;
+    if (!await confirm('Apply the changes?', [...says, 'Leave all nodes running until the layout change is done.'], 'Apply')) return;
     await attempt(() => post('ApplyClusterLayout', { version: l.version + 1 }), 'Layout change started.');
     draw();
   };
   return el('section', { class: 'card', 'data-version': l.version }, el('h2', {}, 'Staged, not applied yet'), el('ul', {}, says.map((t) => el('li', {}, t))),
-    p.moves?.length > 0 && el('details', {}, el('summary', { class: 'small' }, 'What moves where'), table([['From', 'name'], ['To', 'name'], ['Partitions', 'number'], ['About', 'number']], p.moves.slice(0, 50).map((m) => [called(m.from, nodes.get(m.from)) + ' ' + m.from.slice(0, 4), called(m.to, nodes.get(m.to)) + ' ' + m.to.slice(0, 4), count(m.partitions), bytes(m.bytesAtMost)]))),
+    p.moves?.length > 0 && el('details', {}, el('summary', { class: 'small' }, 'Data that moves'), table([['From', 'name'], ['To', 'name'], ['Partitions', 'number'], ['About', 'number']], p.moves.slice(0, 50).map((m) => [called(m.from, nodes.get(m.from)) + ' ' + m.from.slice(0, 4), called(m.to, nodes.get(m.to)) + ' ' + m.to.slice(0, 4), count(m.partitions), bytes(m.bytesAtMost)]))),
     el('div', { class: 'row' }, may('ApplyClusterLayout') && el('button', { class: 'first', onclick: apply }, 'Apply'), may('RevertClusterLayout') && el('button', { onclick: revert }, 'Revert')));
 }
 
@@ -108,10 +108,10 @@ function underWay(c, nodes, draw) {
   return el('section', { class: 'card' }, el('h2', {}, 'A change is under way'), c.services.map((s) => el('div', {}, el('div', { class: 'row' }, el('strong', {}, services[s.service] || s.service), el('span', { class: 'dim' }, s.phase),
     el('span', { class: 'end dim small' }, `${count(s.partitionsDone)} of ${count(s.partitionsTotal)}${s.bytesTotal ? ', ' + bytes(s.bytesDone) + ' of ' + bytes(s.bytesTotal) : ''}${s.estimateSeconds ? ', ' + span(s.estimateSeconds) + ' left' : ''}`)),
   el('progress', { max: Math.max(s.partitionsTotal, 1), value: s.partitionsDone, 'aria-label': services[s.service] }))),
-  waiting.length > 0 && el('p', { class: 'warn' }, `It waits for ${waiting.map((id) => called(id, nodes.get(id))).join(', ')}, which ${waiting.length > 1 ? 'are' : 'is'} down.`),
+  waiting.length > 0 && el('p', { class: 'warn' }, `The layout change waits for ${waiting.map((id) => called(id, nodes.get(id))).join(', ')}, which ${waiting.length > 1 ? 'are' : 'is'} down.`),
   el('div', { class: 'row' }, may('AbortClusterLayoutChange') && el('button', { onclick: async () => {
-    if (await confirm('Abort the layout change?', ['What was copied is dropped, and the layout is as before.'], 'Abort', true)) { await attempt(() => post('AbortClusterLayoutChange', {}), 'Layout change aborted.'); draw(); }
+    if (await confirm('Abort the layout change?', ['New copies are dropped, and the layout is as before.'], 'Abort', true)) { await attempt(() => post('AbortClusterLayoutChange', {}), 'Layout change aborted.'); draw(); }
   } }, 'Abort'), waiting.length > 0 && may('ClusterLayoutSkipDeadNodes') && el('button', { class: 'danger', onclick: async () => {
-    if (await confirm('Skip nodes that are down?', ['Only if they never come back: what they alone hold is lost.'], 'Skip them', true)) { await attempt(() => post('ClusterLayoutSkipDeadNodes', { version: c.version, allowMissingData: false }), 'The layout change goes on without them.'); draw(); }
+    if (await confirm('Skip nodes that are down?', ['Only for nodes that never come back: data that no other node holds is lost.'], 'Skip nodes', true)) { await attempt(() => post('ClusterLayoutSkipDeadNodes', { version: c.version, allowMissingData: false }), 'The layout change goes on without the nodes that are down.'); draw(); }
   } }, 'Skip nodes that are down')));
 }

@@ -182,7 +182,7 @@ export const confirm = (title, lines, action, danger) => dialog(title, (close) =
 ]);
 
 // change is a change with the words for what was and what will be.
-export const change = (title, now, then, more) => confirm(title, [['Now: ', now], ['Then: ', then], more], 'Change it');
+export const change = (title, now, then, more) => confirm(title, [['Now: ', now], ['Then: ', then], more], 'Save');
 
 const longest = 60; // choices that fit a menu; of more, people type the beginning
 
@@ -196,7 +196,7 @@ function choice(options) {
   const id = 'choice' + document.querySelectorAll('datalist').length;
   const input = el('input', { list: id, spellcheck: 'false', autocapitalize: 'off', placeholder: 'Type the beginning of a name', value: options.find((o) => o[2] && o[0])?.[1] });
   const read = () => input.value ? options.find((o) => o.includes(input.value))?.[0] : '';
-  input.addEventListener('input', () => input.setCustomValidity(read() === undefined ? 'Choose one from the list.' : ''));
+  input.addEventListener('input', () => input.setCustomValidity(read() === undefined ? 'Choose a name from the list.' : ''));
   return [input, read, el('datalist', { id }, options.filter(([v]) => v).map(([, t]) => el('option', { value: t })))];
 }
 
@@ -257,7 +257,7 @@ async function copied(text) {
 export function table(heads, rows, none) {
   if (rows.length === 0) return el('p', { class: 'dim' }, none || 'There are none.');
   const wide = el('div', { class: 'wide' }, el('table', {},
-    el('thead', {}, el('tr', {}, heads.map(([t, c, order]) => el('th', { scope: 'col', class: c, 'aria-sort': order }, t || el('span', { class: 'hide' }, 'What to do'))))),
+    el('thead', {}, el('tr', {}, heads.map(([t, c, order]) => el('th', { scope: 'col', class: c, 'aria-sort': order }, t || el('span', { class: 'hide' }, 'Actions'))))),
     el('tbody', {}, rows.map((r) => el('tr', {}, r.map((cell, i) => el('td', { class: heads[i][1] || (heads[i][0] ? undefined : 'does') }, cell)))))));
   requestAnimationFrame(() => { if (wide.scrollWidth > wide.clientWidth) wide.tabIndex = 0; });
   return wide;

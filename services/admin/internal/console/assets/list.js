@@ -3,23 +3,23 @@
 import { el, fill, redraw, count, table, attempt } from './lib.js';
 import { me } from './app.js';
 
-const pageSize = 50;
+const atOnce = 50; // rows whose details one request asks for
 const { compare } = new Intl.Collator('en', { numeric: true });
 const remembered = {}; // by what is listed: whoever comes back finds the list as it was
 
 // browse shows rows. Each column is { title, class, cell, by }: by is what its order follows,
 // and learns says that this has to be asked for first. found is what a search looks at, and
 // learn asks for details of some rows at once.
-export function browse(name, rows, { columns, found, learn = () => Promise.resolve(), none, first }) {
+export function browse(name, rows, { columns, found, learn = () => Promise.resolve(), none, first, pageSize = atOnce }) {
   const state = remembered[`${me.kind} ${me.name} ${name}`] ??= { search: '', at: 0, column: first, down: false };
   const view = el('div', { 'aria-live': 'polite' });
   const progress = el('span', { class: 'dim small', 'aria-live': 'polite' });
   let turn = 0;
 
   const learnAll = async (some, mine, tell) => {
-    for (let i = 0; i < some.length && mine === turn; i += pageSize) {
+    for (let i = 0; i < some.length && mine === turn; i += atOnce) {
       if (tell) fill(progress, `Counting ${count(i)} of ${count(some.length)}…`);
-      await learn(some.slice(i, i + pageSize));
+      await learn(some.slice(i, i + atOnce));
     }
   };
 
@@ -44,7 +44,7 @@ export function browse(name, rows, { columns, found, learn = () => Promise.resol
     if (!columns[state.column]?.by) state.column = first; // the scope of a token may have changed
     const { by, learns } = columns[state.column];
     if (learns && !view.childElementCount) show(fit.slice(0, pageSize), fit); // until the order is known
-    if (learns) await learnAll(fit, mine, fit.length > pageSize);
+    if (learns) await learnAll(fit, mine, fit.length > atOnce);
     if (mine !== turn) return;
     fill(progress, `${count(fit.length)} of ${count(rows.length)}`);
     const order = fit.map((r) => [by(r), r]).sort(([a], [b]) => (typeof a === 'string' ? compare(a, b) : a - b) * (state.down ? -1 : 1)).map(([, r]) => r);
@@ -56,5 +56,5 @@ export function browse(name, rows, { columns, found, learn = () => Promise.resol
   }
 
   attempt(draw);
-  return [(rows.length > 8 || state.search) && el('div', { class: 'tools' }, el('input', { type: 'search', placeholder: 'Search', 'aria-label': 'Search ' + name, value: state.search, oninput: (e) => { state.search = e.target.value.trim(); state.at = 0; attempt(draw); } }), progress), view];
+  return [(rows.length > Math.min(8, pageSize) || state.search) && el('div', { class: 'tools' }, el('input', { type: 'search', placeholder: 'Search', 'aria-label': 'Search ' + name, value: state.search, oninput: (e) => { state.search = e.target.value.trim(); state.at = 0; attempt(draw); } }), progress), view];
 }

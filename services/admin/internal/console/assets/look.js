@@ -13,7 +13,7 @@ const mostText = 256 * 1024;
 
 function preview(name, kind, link) {
   const box = el('div', { class: 'preview' });
-  const sorry = () => fill(box, el('p', { class: 'empty' }, 'This browser cannot show it. Download it instead.'));
+  const sorry = () => fill(box, el('p', { class: 'empty' }, 'This browser cannot show the file. Choose Download.'));
   if (kind.shows === 'text') {
     fetch(link, { headers: { Range: `bytes=0-${mostText - 1}` } }).then(async (r) => { if (r.ok) box.append(el('pre', { tabindex: 0 }, document.createTextNode(await r.text()))); }).catch(() => null); // an empty file has no range
   } else if (kind.shows === 'img') box.append(el('img', { src: link, alt: name, onerror: sorry }));
@@ -41,7 +41,7 @@ async function lockOf(bucket, key) {
 const locked = (l) => [l.until && `${l.mode?.toLowerCase() || 'governance'} until ${l.until.slice(0, 10)}`, l.hold && 'legal hold'].filter(Boolean).join(', ') || 'no';
 
 async function editTags(bucket, key, tags) {
-  const v = await form('Tags', [['tags', 'One a line, such as team=maps', { rows: 4, text: tags.join('\n'), spellcheck: 'false' }, 'At most ten.']], 'Save');
+  const v = await form('Tags', [['tags', 'One tag per line, such as team=maps', { rows: 4, text: tags.join('\n'), spellcheck: 'false' }, 'At most ten.']], 'Save');
   if (!v) return false;
   const then = v.tags.split('\n').map((l) => l.trim()).filter(Boolean);
   const body = `<Tagging><TagSet>${then.map((t) => `<Tag><Key>${escape(t.split('=')[0].trim())}</Key><Value>${escape(t.split('=').slice(1).join('=').trim())}</Value></Tag>`).join('')}</TagSet></Tagging>`;
@@ -49,7 +49,7 @@ async function editTags(bucket, key, tags) {
 }
 
 async function editLock(bucket, key, lock) {
-  const v = await form('Object Lock', [['days', 'Retention: days from now for which it cannot be deleted', { type: 'number', min: 1 }, 'Empty: as it is.'], ['hold', 'Legal hold', { type: 'checkbox', checked: lock.hold }, 'It cannot be deleted until somebody lifts the hold.']], 'Next');
+  const v = await form('Object Lock', [['days', 'Retention: days from now for which the file cannot be deleted', { type: 'number', min: 1 }, 'Empty: unchanged.'], ['hold', 'Legal hold', { type: 'checkbox', checked: lock.hold }, 'The file cannot be deleted until somebody lifts the hold.']], 'Next');
   if (!v) return false;
   const until = v.days && new Date(Date.now() + v.days * 864e5).toISOString();
   if (!await change('Object Lock', locked(lock), locked({ ...lock, until: until || lock.until, hold: v.hold }))) return false;
@@ -60,12 +60,23 @@ async function editLock(bucket, key, lock) {
   }, ['Object Lock of ', named(key), ' changed.']);
 }
 
+const nameOf = (key) => key.split('/').pop();
+const attachment = (bucket, key) => ({ method: 'GET', bucket, key, query: { 'response-content-disposition': `attachment; filename*=UTF-8''${encodeURIComponent(nameOf(key))}` } });
+
+const download = (bucket, key) => attempt(async () => el('a', { href: (await sign(attachment(bucket, key)))[0] }).click());
+
+// remove deletes a file after asking, and says whether the file is gone.
+const remove = async (bucket, key) => await confirm('Delete the file?', [named(key)], 'Delete', true) && attempt(() => s3({ method: 'DELETE', bucket, key }), [named(nameOf(key)), ' deleted.']);
+
+// actions are the buttons beside a file in a list.
+export const actions = (bucket, key, again) => [['Download', () => download(bucket, key)], ['Share', () => share(bucket, key)], ['Delete', async () => { if (await remove(bucket, key)) again(); }, 'plain bad']]
+  .map(([text, onclick, style = 'plain']) => el('button', { class: style, 'aria-label': `${text} ${nameOf(key)}`, onclick }, text));
+
 // look shows one object. In a frame Escape would not reach this page, so nobody begins there.
 export async function look(bucket, o, again, lockable) {
-  const name = o.key.split('/').pop();
+  const name = nameOf(o.key);
   const kind = kindOf(name);
-  const links = await attempt(() => sign({ method: 'GET', bucket, key: o.key, query: kind.type ? { 'response-content-type': kind.type } : {} },
-    { method: 'GET', bucket, key: o.key, query: { 'response-content-disposition': `attachment; filename*=UTF-8''${encodeURIComponent(name)}` } }));
+  const links = await attempt(() => sign({ method: 'GET', bucket, key: o.key, query: kind.type ? { 'response-content-type': kind.type } : {} }, attachment(bucket, o.key)));
   if (!links) return;
   const facts = el('dl', { class: 'facts' });
   const learn = async () => {
@@ -78,10 +89,7 @@ export async function look(bucket, o, again, lockable) {
   await dialog(name, (close) => [preview(name, kind, links[0]), facts,
     el('div', { class: 'row' }, el('a', { class: 'button first', href: links[1] }, 'Download'), el('button', { onclick: () => share(bucket, o.key) }, 'Share'),
       el('button', { onclick: () => { close(); history(bucket, o.key, again); } }, 'Versions'),
-      el('button', { class: 'danger', onclick: async () => {
-        if (!await confirm('Delete the file?', [named(o.key)], 'Delete', true)) return;
-        if (await attempt(async () => { await s3({ method: 'DELETE', bucket, key: o.key }); return true; }, [named(name), ' deleted.'])) { close(); again(); }
-      } }, 'Delete'), el('button', { class: 'end', autofocus: kind.shows === 'iframe', onclick: () => close() }, 'Close'))], true);
+      el('button', { class: 'danger', onclick: async () => { if (await remove(bucket, o.key)) { close(); again(); } } }, 'Delete'), el('button', { class: 'end', autofocus: kind.shows === 'iframe', onclick: () => close() }, 'Close'))], true);
 }
 
 // keyOf is the access key that signed a link.
@@ -104,7 +112,7 @@ async function share(bucket, key) {
     try {
       [made] = await sign({ method: 'GET', bucket, key, seconds: Number(lasts.value), endpoint: endpoint.value.trim() });
       fill(shown, made);
-      fill(says, 'Anyone with this link can download the file. It ends ', ago(Date.now() + 1000 * lasts.value), ', or earlier if the key that signed it, ', named(await nameOfKey(keyOf(made))), ', is deleted or loses access.');
+      fill(says, 'Anyone with this link can download the file. The link expires ', ago(Date.now() + 1000 * lasts.value), ', or earlier if the signing key, ', named(await nameOfKey(keyOf(made))), ', is deleted or loses access.');
     } catch (e) {
       made = '';
       fill(shown);
@@ -113,6 +121,6 @@ async function share(bucket, key) {
   };
   for (const i of [lasts, endpoint]) i.addEventListener('change', draw);
   await draw();
-  await dialog('Share a link', (close) => [shown, says, el('label', {}, 'Valid for', lasts), el('label', {}, 'Address of S3', endpoint, el('span', { class: 'hint' }, me.sharedS3 ? 'As others reach it.' : 'S3 serves this machine alone: others cannot open the link. HANGAR_S3_ADDR=:3900 lets them.')),
+  await dialog('Share a link', (close) => [shown, says, el('label', {}, 'Valid for', lasts), el('label', {}, 'Address of S3', endpoint, el('span', { class: 'hint' }, me.sharedS3 ? 'The address at which others reach S3.' : 'S3 serves this machine alone: others cannot open the link. Set HANGAR_S3_ADDR=:3900 to serve other machines.')),
     el('div', { class: 'row' }, copy(() => made, 'Copy the link'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 }

@@ -6,7 +6,7 @@ import { icon } from './chart.js';
 import { upload, dropped } from './upload.js';
 import { pack } from './zip.js';
 import { deleted } from './versions.js';
-import { look, locks, kindOf } from './look.js';
+import { look, locks, kindOf, actions } from './look.js';
 
 const pageSize = 200;
 const mostAtOnce = 20000; // files that are deleted, or packed, by one order
@@ -36,7 +36,7 @@ async function all(bucket, chosen) {
       const p = await page(bucket, key, '', next);
       files.push(...p.files);
       next = p.next;
-      if (files.length > mostAtOnce) throw new Error(`That is more than ${count(mostAtOnce)} files at once. Use aws s3 with --recursive.`);
+      if (files.length > mostAtOnce) throw new Error(`More than ${count(mostAtOnce)} files are selected. Use aws s3 with --recursive.`);
     } while (next);
   }
   return files;
@@ -62,7 +62,7 @@ export default async function objects(place, id, prefix, me) {
   const picked = el('div', { class: 'row' });
   const every = el('input', { type: 'checkbox', 'aria-label': 'Select all that are shown', onchange: () => { for (const b of rows.querySelectorAll('input')) if (b.checked !== every.checked) b.click(); } });
   const nothing = el('div', { class: 'empty', hidden: true });
-  const list = el('div', { class: 'wide' }, el('table', {}, el('thead', {}, el('tr', {}, el('th', { class: 'pick' }, every), el('th', { scope: 'col' }, 'Name'), el('th', { scope: 'col', class: 'number' }, 'Size'), el('th', { scope: 'col', class: 'optional number' }, 'Modified'))), rows));
+  const list = el('div', { class: 'wide' }, el('table', {}, el('thead', {}, el('tr', {}, el('th', { class: 'pick' }, every), el('th', { scope: 'col' }, 'Name'), el('th', { scope: 'col', class: 'number' }, 'Size'), el('th', { scope: 'col', class: 'optional number' }, 'Modified'), el('th', { scope: 'col', class: 'optional' }, el('span', { class: 'hide' }, 'Actions')))), rows));
   let next = '';
   let search = '';
   let turn = 0;
@@ -71,8 +71,8 @@ export default async function objects(place, id, prefix, me) {
   const lockable = () => info.settings ? Boolean(info.settings.objectLock) : asked ??= locks(bucket);
 
   const pick = () => fill(picked, chosen.size > 0 && [el('strong', { 'aria-live': 'polite' }, chosen.size + ' selected'), el('button', { onclick: archive }, 'Download as ZIP'), el('button', { class: 'danger', onclick: remove }, 'Delete')]);
-  const row = (o, name, what, size, when) => rows.append(el('tr', {}, el('td', { class: 'pick' }, el('input', { type: 'checkbox', 'aria-label': 'Select ' + name, onchange: (e) => { if (e.target.checked) chosen.set(o.key, o); else chosen.delete(o.key); pick(); } })),
-    el('td', { class: 'name' }, what), el('td', { class: 'number' }, size), el('td', { class: 'optional number dim' }, when)));
+  const row = (o, name, what, size, when, buttons) => rows.append(el('tr', {}, el('td', { class: 'pick' }, el('input', { type: 'checkbox', 'aria-label': 'Select ' + name, onchange: (e) => { if (e.target.checked) chosen.set(o.key, o); else chosen.delete(o.key); pick(); } })),
+    el('td', { class: 'name' }, what), el('td', { class: 'number' }, size), el('td', { class: 'optional number dim' }, when), el('td', { class: 'optional does' }, buttons)));
 
   const load = async () => {
     const mine = turn;
@@ -82,13 +82,13 @@ export default async function objects(place, id, prefix, me) {
     for (const f of p.folders) row({ key: f, folder: true }, f.slice(prefix.length), el('span', { class: 'item' }, icon('folder'), el('a', { href: link('buckets', id, 'files', f) }, f.slice(prefix.length))), '', '');
     for (const o of p.files.filter((f) => f.key !== prefix)) {
       const name = o.key.slice(prefix.length);
-      row(o, name, el('span', { class: 'item' }, icon(kindOf(name).icon), el('button', { class: 'plain', onclick: async () => look(bucket, o, again, await lockable()) }, name)), bytes(o.size), ago(o.modified));
+      row(o, name, el('span', { class: 'item' }, icon(kindOf(name).icon), el('button', { class: 'plain', onclick: async () => look(bucket, o, again, await lockable()) }, name)), bytes(o.size), ago(o.modified), actions(bucket, o.key, again));
     }
     next = p.next;
     more.hidden = !next;
     nothing.hidden = rows.childElementCount > 0;
     list.hidden = !nothing.hidden;
-    fill(nothing, icon('up'), search ? el('p', {}, 'No name here begins like that.') : [el('p', {}, 'Nothing is here yet. Drop files or folders anywhere on this page.'), el('button', { class: 'first', onclick: () => choose(false) }, 'Choose files')]);
+    fill(nothing, icon('up'), search ? el('p', {}, 'No name in this folder begins with this text.') : [el('p', {}, 'No files yet. Drop files or folders anywhere on this page.'), el('button', { class: 'first', onclick: () => choose(false) }, 'Choose files')]);
   };
   const again = async () => { turn++; next = ''; fill(rows); chosen.clear(); every.checked = false; pick(); await load();
     if (document.activeElement === document.body) place.querySelector('h1').focus({ preventScroll: true }); // what somebody was on is gone
@@ -117,12 +117,12 @@ export default async function objects(place, id, prefix, me) {
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets'), ' / ', crumb('', bucket),
     parts.map((p, i) => [' / ', crumb(parts.slice(0, i + 1).join('/') + '/', p || '(no name)')])),
   el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), el('button', { onclick: async () => {
-    const v = await form('New folder', [['name', 'Name', { required: true }, 'A folder is there as long as something is in it.']], 'Open');
+    const v = await form('New folder', [['name', 'Name', { required: true }, 'A folder exists as long as it holds a file.']], 'Open');
     if (v) go('buckets', id, 'files', prefix + v.name.replace(/\/+$/, '') + '/');
   } }, 'New folder'), el('button', { onclick: () => deleted(bucket, prefix, again) }, 'Deleted files'), el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files'))), area);
   await load().catch((e) => {
     if (e.code !== 'NoKeyMay') throw e;
-    fill(area, el('div', { class: 'empty' }, el('p', {}, 'No key has access to this bucket yet. Grant it to one, and the files can be seen here.'), el('a', { class: 'button first', href: link('buckets', id) }, 'Grant access')));
+    fill(area, el('div', { class: 'empty' }, el('p', {}, 'No key has access to this bucket yet. The console shows files through a key: create a key, or grant access to an existing key.'), el('a', { class: 'button first', href: link('buckets', id) }, 'Grant access')));
   });
   end.observe(more);
   return () => { end.disconnect(); document.removeEventListener('dragover', over); document.removeEventListener('dragleave', out); document.removeEventListener('drop', drop); };

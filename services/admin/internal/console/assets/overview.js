@@ -4,13 +4,13 @@ import { link, may } from './app.js';
 import { icon, bar, full, spark, chart } from './chart.js';
 import { safer } from './safety.js';
 
-const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: everything is served, but something needs care'], unavailable: ['bad', 'Unavailable: some requests fail'] };
+const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: everything is served, but the cluster needs care'], unavailable: ['bad', 'Unavailable: some requests fail'] };
 
 // advice words what is wrong so that somebody can act on it.
 function advice(health, status) {
   const all = [...(health.reasons || []), ...(health.warnings || [])];
   for (const n of status.nodes) {
-    if (!n.isUp && n.role) all.push(`${n.service} on ${n.hostname || n.id.slice(0, 16)} ${n.lastSeenSecsAgo === null ? 'has not been heard of' : 'was last heard of ' + ago(Date.now() - 1000 * n.lastSeenSecsAgo)}: start it again, or take it out of the layout.`);
+    if (!n.isUp && n.role) all.push(`${n.service} on ${n.hostname || n.id.slice(0, 16)} ${n.lastSeenSecsAgo === null ? 'has not been heard of' : 'was last heard of ' + ago(Date.now() - 1000 * n.lastSeenSecsAgo)}: start the node again, or remove the node from the layout.`);
   }
   return [...new Set(all)];
 }
@@ -82,18 +82,19 @@ function tiles(s, h) {
   return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(h.objects, count), h && spark(h.objects)),
     tile('Stored', bytes(s.totalObjectBytes), h && grown(h.storedBytes, bytes), h && spark(h.storedBytes)),
     tile('Free', bytes(s.dataAvail), 'for objects, copies counted'),
-    may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, s.bucketCount ? 'Show' : 'Create the first one')));
+    may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, 'Show all')));
 }
 
 export default async function overview(place) {
   const head = el('div', {});
   const figures = el('div', {});
+  const buckets = el('div', {});
   const course = el('div', {});
   const body = el('div', {});
   const scope = {};
   let h = null;
   let s = null;
-  const pick = el('select', { 'aria-label': 'What the charts are of', onchange: () => {
+  const pick = el('select', { 'aria-label': 'Scope of the charts', onchange: () => {
     scope.zone = scope.place = undefined;
     const [kind, ...id] = pick.value.split(' ');
     if (kind) scope[kind] = id.join(' ');
@@ -123,10 +124,11 @@ export default async function overview(place) {
     s = await get('GetClusterStatistics');
     redraw(figures, tiles(s, scope.zone || scope.place ? null : h));
   };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end' }, pick)), head, figures, course, body);
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end' }, pick)), head, figures, buckets, course, body);
   await Promise.all([draw(), learn().catch(() => null)]);
   draw().catch(() => null); // with what is known of gateways now
   measure().catch(() => null);
+  if (may('ListBuckets')) import('./buckets.js').then((page) => page.summary()).then((card) => fill(buckets, card), (e) => fill(buckets, el('p', { class: 'bad' }, e.message)));
   let beat = 0;
   const timer = setInterval(() => {
     if (document.hidden) return;

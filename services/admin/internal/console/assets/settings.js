@@ -5,6 +5,22 @@ import { bytes, count, plural, sized } from './lib.js';
 const days = (n) => plural(n, 'day');
 const number = (t) => t === '' || t === undefined ? undefined : Number(t);
 
+// folderName reads a folder as people type it. Without the slash at its end, public would also
+// mean public-not/.
+function folderName(text) {
+  const name = text.trim().replace(/^\/+/, '');
+  return name && !name.endsWith('/') ? name + '/' : name;
+}
+
+// policyFolder is folderName for a policy, which has wildcards and variables.
+export function policyFolder(text) {
+  if (/[*?$]/.test(text)) throw new Error('A folder cannot have any of * ? $ in its name.');
+  return folderName(text);
+}
+
+// folderField asks for a folder. A prefix that other clients set stays as it is unless edited.
+const folderField = (name, value, placeholder, read) => [name, 'Only this folder', { value, placeholder, spellcheck: 'false', reads: (text) => text === value ? text : read(text) }, 'Empty for the whole bucket.'];
+
 // everybody is the statement of a policy by which the world may read. The Admin API keeps a
 // policy with the name of the bucket that it speaks of.
 const everybody = 'AnybodyMayRead';
@@ -19,7 +35,7 @@ function publicly(policy, bucket, how) {
   return all.length ? { bucket: name, document: { Version: '2012-10-17', ...policy?.document, Statement: all } } : null;
 }
 
-const lockModes = { GOVERNANCE: 'owners of the bucket can lift it', COMPLIANCE: 'nobody can lift it' };
+const lockModes = { GOVERNANCE: 'owners of the bucket can lift a lock', COMPLIANCE: 'nobody can lift a lock' };
 const lock = (v) => !v ? 'off' : !v.default ? 'on, without a default' : `${v.default.years ? plural(v.default.years, 'year') : days(v.default.days)}, ${v.default.mode.toLowerCase()}: ${lockModes[v.default.mode]}`;
 const bucketTags = (v) => v?.length ? v.map((t) => `${t.key}=${t.value}`).join(', ') : 'none';
 
@@ -32,34 +48,36 @@ function expires(rules) {
 
 // Each: name of the setting, title, words for a value, and fields that ask for another, with
 // what they make of it. simple says whether the fields can hold a value; sure, for a change
-// with consequences, what they are; with is what else has to be set.
+// with consequences, what they are; with is what else has to be set. A warning stands above the
+// fields, and action names the button.
 export const settings = [
-  { name: 'maxBytes', title: 'Quota', words: (v) => v ? bytes(v) : 'none', fields: (v) => [['value', 'Most bytes that the bucket may hold', { ...sized(v), placeholder: '500GB' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value },
-  { name: 'maxObjects', title: 'Quota of objects', words: (v) => v ? count(v) : 'none', fields: (v) => [['value', 'Most objects that the bucket may hold', { type: 'number', min: 1, value: v ?? '' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value ? Number(f.value) : null },
+  { name: 'maxBytes', title: 'Quota', words: (v) => v ? bytes(v) : 'none', fields: (v) => [['value', 'Maximum size', { ...sized(v), placeholder: '500GB' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value },
+  { name: 'maxObjects', title: 'Quota of objects', words: (v) => v ? count(v) : 'none', fields: (v) => [['value', 'Maximum number of objects', { type: 'number', min: 1, value: v ?? '' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value ? Number(f.value) : null },
   { name: 'versioning', title: 'Versioning', words: (v) => v === 'Enabled' ? 'on' : v === 'Suspended' ? 'suspended' : 'off',
-    fields: (v) => [['value', 'When an object is overwritten or deleted', [['Enabled', 'On: keep the old version'], ['Suspended', 'Suspended: keep those there are, and no more', v === 'Suspended']]]], parse: (f) => f.value },
-  { name: 'objectLock', title: 'Object Lock', words: lock, with: { versioning: 'Enabled' }, sure: () => 'Object Lock cannot be switched off again. Versioning is switched on with it.',
+    fields: (v) => [['value', 'When an object is overwritten or deleted', [['Enabled', 'On: keep the old version'], ['Suspended', 'Suspended: existing versions stay, new versions are not kept', v === 'Suspended']]]], parse: (f) => f.value },
+  { name: 'objectLock', title: 'Object Lock', words: lock, with: { versioning: 'Enabled' }, sure: () => 'Object Lock cannot be switched off again. Versioning is switched on too.',
     fields: (v) => [['days', 'Days for which new versions cannot be deleted', { type: 'number', min: 1, value: v?.default?.days ?? (v?.default?.years ? v.default.years * 365 : '') }, 'Empty: only objects for which a program asks are locked.'],
       ['mode', 'Mode', Object.entries(lockModes).map(([m, text]) => [m, `${m[0]}${m.slice(1).toLowerCase()}: ${text}`, v?.default?.mode === m])]],
     parse: (f) => f.days ? { default: { mode: f.mode, days: Number(f.days) } } : {} },
-  { name: 'policy', title: 'Public access', words: (v) => open(v) ? `anyone can read ${folder(open(v)) || 'all of it'}` : v ? 'by the bucket policy' : 'off', sure: (v) => open(v) && 'No key is needed to read it then. Names of files are not listed.',
-    fields: (v) => [['who', 'Who may read without a key', [['', 'Nobody'], ['all', 'Anyone', Boolean(open(v))]]], ['folder', 'Only this folder', { value: open(v) ? folder(open(v)) : '', placeholder: 'public/', spellcheck: 'false' }, 'Empty for the whole bucket.']],
-    parse: (f, v, bucket) => publicly(v, bucket, f.who ? f.folder : undefined) },
+  { name: 'policy', title: 'Public access', words: (v) => open(v) ? `anyone can read ${folder(open(v)) || 'all files'}` : v ? 'by the bucket policy' : 'off',
+    warning: 'Anyone can read public files by their address, without a key. Names of files are not listed.', action: (v) => !open(v) && 'Make public',
+    fields: (v) => [open(v) && ['on', 'Public', { type: 'checkbox', checked: true }], folderField('folder', open(v) ? folder(open(v)) : '', 'public/', policyFolder)],
+    parse: (f, v, bucket) => publicly(v, bucket, f.on === false ? undefined : f.folder) },
   { name: 'website', title: 'Website', words: (v) => !v ? 'off' : v.redirectAll ? 'redirects to ' + v.redirectAll.host : 'on, index ' + v.indexDocument, simple: (v) => !v || !v.redirectAll && !v.rules?.length, sure: (v) => v && 'Anyone can read the bucket then, on the port of websites (3902).',
     fields: (v) => [['on', 'Serve the bucket as a website', { type: 'checkbox', checked: true }], ['index', 'Index document', { value: v?.indexDocument || 'index.html', required: true }, 'The page of a folder.'], ['error', 'Error document', { value: v?.errorDocument || '', placeholder: '404.html' }, 'Shown where there is no page. Empty for a plain message.']],
     parse: (f) => f.on ? { indexDocument: f.index, ...(f.error && { errorDocument: f.error }) } : null },
   { name: 'cors', title: 'CORS', words: (v) => v?.length ? v.flatMap((r) => r.allowedOrigins).join(', ') : 'none', simple: (v) => !v || v.length < 2,
-    fields: (v) => [['origins', 'Origins of web pages that may use the bucket, one a line', { rows: 3, text: v?.[0]?.allowedOrigins.join('\n') || '', placeholder: 'https://app.example.org', spellcheck: 'false' }, '* for all. Empty for none.'],
-      ['writes', 'They may write too', { type: 'checkbox', checked: v?.[0]?.allowedMethods.includes('PUT') }, 'As far as their key or link allows.']],
+    fields: (v) => [['origins', 'Origins of web pages that may use the bucket, one per line', { rows: 3, text: v?.[0]?.allowedOrigins.join('\n') || '', placeholder: 'https://app.example.org', spellcheck: 'false' }, '* for all. Empty for none.'],
+      ['writes', 'Allow uploads and deletions', { type: 'checkbox', checked: v?.[0]?.allowedMethods.includes('PUT') }, 'As far as the key or link of the web page allows.']],
     parse: (f) => f.origins.trim() ? [{ allowedOrigins: f.origins.split(/\s+/).filter(Boolean), allowedMethods: f.writes ? ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'] : ['GET', 'HEAD'], allowedHeaders: ['*'], exposeHeaders: ['ETag'] }] : null },
-  { name: 'lifecycle', title: 'Lifecycle', words: expires, sure: (v) => v && 'What is older already is deleted within a day.',
+  { name: 'lifecycle', title: 'Lifecycle', words: expires, sure: (v) => v && 'Objects that are old enough already are deleted within a day.',
     simple: (v) => !v || v.length === 1 && v[0].enabled && !v[0].tags?.length && !v[0].largerThan && !v[0].smallerThan && !v[0].expireAt && !v[0].expireMarkers && !v[0].keepNoncurrent,
-    fields: (v) => [['prefix', 'Only this folder', { value: v?.[0]?.prefix || '', spellcheck: 'false', placeholder: 'logs/' }, 'Empty for the whole bucket.'], ['expire', 'Delete objects after days', { type: 'number', min: 1, value: v?.[0]?.expireAfterDays || '' }, 'Empty: never.'],
-      ['old', 'Delete old versions after days', { type: 'number', min: 1, value: v?.[0]?.noncurrentDays || '' }, 'Counted from when they were replaced. Empty: never.'], ['uploads', 'Delete unfinished uploads after days', { type: 'number', min: 1, value: v?.[0]?.abortUploadsAfterDays || '' }, 'Empty: never.']],
+    fields: (v) => [folderField('prefix', v?.[0]?.prefix || '', 'logs/', folderName), ['expire', 'Delete objects after days', { type: 'number', min: 1, value: v?.[0]?.expireAfterDays || '' }, 'Empty: never.'],
+      ['old', 'Delete old versions after days', { type: 'number', min: 1, value: v?.[0]?.noncurrentDays || '' }, 'Counted from the day a version was replaced. Empty: never.'], ['uploads', 'Delete unfinished uploads after days', { type: 'number', min: 1, value: v?.[0]?.abortUploadsAfterDays || '' }, 'Empty: never.']],
     parse: (f, v) => f.expire || f.old || f.uploads ? [{ id: v?.[0]?.id || 'console', enabled: true, prefix: f.prefix || undefined, expireAfterDays: number(f.expire), noncurrentDays: number(f.old), abortUploadsAfterDays: Number(f.uploads || 0) }] : null },
-  { name: 'staleReads', title: 'Stale reads', words: (v) => v ? 'on' : 'off', sure: (v) => v && 'A zone that is cut off then reads what it has, which may be old, and keys that were revoked meanwhile still work there.',
+  { name: 'staleReads', title: 'Stale reads', words: (v) => v ? 'on' : 'off', sure: (v) => v && 'A zone that is cut off then serves its local copies, which may be old, and keys that were revoked meanwhile still work there.',
     fields: (v) => [['on', 'Read in a zone that is cut off', { type: 'checkbox', checked: Boolean(v) }, 'Writing waits for the connection.']], parse: (f) => f.on ? true : null },
-  { name: 'tags', title: 'Tags', words: bucketTags, fields: (v) => [['tags', 'One a line, such as team=maps', { rows: 4, text: (v || []).map((t) => `${t.key}=${t.value}`).join('\n'), spellcheck: 'false' }]],
+  { name: 'tags', title: 'Tags', words: bucketTags, fields: (v) => [['tags', 'One tag per line, such as team=maps', { rows: 4, text: (v || []).map((t) => `${t.key}=${t.value}`).join('\n'), spellcheck: 'false' }]],
     parse: (f) => { const all = f.tags.split('\n').map((l) => l.trim()).filter(Boolean).map((l) => ({ key: l.split('=')[0].trim(), value: l.split('=').slice(1).join('=').trim() })); return all.length ? all : null; } },
 ];
 

@@ -11,14 +11,14 @@ export default async function tokens(place) {
   const all = await get('ListAdminTokens');
   const again = () => tokens(place);
   const create = async () => {
-    const v = await form('New admin token', [['name', 'Name', { required: true }, 'Who or what uses it.'], ['kind', 'Scope', scopes], ['scope', 'Operations of the Admin API', { spellcheck: 'false', placeholder: 'ListBuckets GetBucketInfo' }, 'Only for a custom scope: names with spaces between them.'],
+    const v = await form('New admin token', [['name', 'Name', { required: true }, 'The person or program that uses the token.'], ['kind', 'Scope', scopes], ['scope', 'Operations of the Admin API', { spellcheck: 'false', placeholder: 'ListBuckets GetBucketInfo' }, 'Only for a custom scope: names with spaces between them.'],
       ['days', 'Expires after days', { type: 'number', min: 1 }, 'Empty: never.']], 'Create');
     if (!v) return;
     const body = { name: v.name, scope: (v.kind || v.scope).split(/[\s,]+/).filter(Boolean) };
     if (v.days) body.expiration = new Date(Date.now() + v.days * 864e5).toISOString();
     const t = await attempt(() => post('CreateAdminToken', body));
     if (!t) return;
-    await dialog('Copy the token: it is shown only once', (close) => [el('pre', { tabindex: 0 }, t.secretToken), el('p', { class: 'dim' }, 'For the command line: HANGAR_ADMIN_TOKEN. It also signs in here.'), el('div', { class: 'row' }, copy(t.secretToken), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
+    await dialog('Copy the token: it is shown only once', (close) => [el('pre', { tabindex: 0 }, t.secretToken), el('p', { class: 'dim' }, 'For the command line: HANGAR_ADMIN_TOKEN. The token also signs in at this console.'), el('div', { class: 'row' }, copy(t.secretToken), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
     again();
   };
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Admin tokens'), may('CreateAdminToken') && el('button', { class: 'first end', onclick: create }, 'New token')),

@@ -44,7 +44,7 @@ export async function history(bucket, key, again) {
     el('td', {}, v.latest ? 'current' : !v.marker && el('button', { class: 'plain', onclick: () => back(v, close) }, 'Restore')));
   await dialog('Versions', (close) => [
     el('div', { class: 'wide' }, el('table', {}, el('tbody', {}, all.map((v) => row(v, close))))),
-    el('p', { class: 'dim' }, all.length < 2 && 'There is no older one. Buckets keep them once Versioning is on.'),
+    el('p', { class: 'dim' }, all.length < 2 && 'The file has no older version. Buckets keep old versions once Versioning is on.'),
     el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 }
 
@@ -69,7 +69,7 @@ export async function deleted(bucket, prefix, again) {
       const asks = some.flatMap((v) => [...v.markers].reverse().map((versionId) => ({ method: 'DELETE', bucket, key: v.key, query: { versionId } })));
       for (let i = 0; i < asks.length; i += pageSize) {
         for (const l of await sign(...asks.slice(i, i + pageSize))) {
-          if (!(await fetch(l, { method: 'DELETE' })).ok) throw new Error('Not everything was restored.');
+          if (!(await fetch(l, { method: 'DELETE' })).ok) throw new Error('Not all files were restored.');
         }
       }
       return true;
@@ -88,6 +88,6 @@ export async function deleted(bucket, prefix, again) {
       return fill(row, el('td', { class: 'name' }, v.key.slice(prefix.length)), el('td', {}, ago(v.modified)),
         el('td', {}, el('button', { class: 'plain', onclick: () => back([v], row) }, 'Restore')));
     })))),
-    el('p', { class: 'dim' }, gone.length === 0 ? 'Nothing that was deleted here can be restored. Buckets keep deleted files once Versioning is on.' : gone.length === pageSize ? 'These are the first of them.' : ''),
+    el('p', { class: 'dim' }, gone.length === 0 ? 'No deleted file can be restored here. Buckets keep deleted files once Versioning is on.' : gone.length === pageSize ? `The first ${pageSize} deleted files are shown.` : ''),
     el('div', { class: 'row' }, gone.length > 1 && el('button', { onclick: async () => { if (await back(gone)) close(); } }, 'Restore all'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 }

@@ -4,8 +4,8 @@ import { may } from './app.js';
 import { icon } from './chart.js';
 
 const repairs = [['scrub', 'Read all blocks, and replace damaged ones'], ['tables', 'Compare metadata with the other copies'], ['blocks', 'Look for blocks that are missing or too many'], ['counters', 'Count the objects of all buckets again'],
-  ['rebalance', 'Spread blocks over the disks of each node'], ['lifecycle', 'Delete now what lifecycle rules want gone'], ['versions', 'Drop versions whose object is gone'], ['multipartUploads', 'Drop parts whose upload is gone'],
-  ['blockRefs', 'Drop references to blocks whose version is gone'], ['blockRc', 'Count the references of all blocks again'], ['aliases', 'Bring names of buckets in line'], ['clearResyncQueue', 'Forget which blocks are to be brought; comparing finds them again']];
+  ['rebalance', 'Spread blocks over the disks of each node'], ['lifecycle', 'Apply lifecycle rules now'], ['versions', 'Drop versions whose object is gone'], ['multipartUploads', 'Drop parts whose upload is gone'],
+  ['blockRefs', 'Drop references to blocks whose version is gone'], ['blockRc', 'Count the references of all blocks again'], ['aliases', 'Repair aliases of buckets'], ['clearResyncQueue', 'Clear the resync queue; the next comparison fills the queue again']];
 
 const state = (w) => typeof w.state === 'string' ? w.state : 'resting';
 const busy = (w) => w.state !== 'idle' && w.state !== 'done' || w.consecutiveErrors > 0 || w.queueLength > 0;
@@ -31,7 +31,7 @@ export default async function work(place) {
     const got = await get('ListBlockErrors', { node: '*' });
     const damaged = Object.entries(got.success).flatMap(([node, l]) => l.map((b) => ({ ...b, node })));
     redraw(errors, el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Damaged and missing blocks'), damaged.length > 0 && may('RetryBlockResync') && el('button', { class: 'end', onclick: async () => { await attempt(() => post('RetryBlockResync', { all: true }, { node: '*' }), 'Retrying all damaged and missing blocks.'); look(); } }, 'Retry now')),
-      damaged.length > 0 && el('p', {}, 'Pieces of files that could not be brought to where they belong. Most heal by themselves once the node that has them is back.'),
+      damaged.length > 0 && el('p', {}, 'Blocks that could not be copied to their nodes. Most are repaired by themselves once a node with a good copy is back.'),
       table([['Block', 'name'], ['Node', 'optional'], ['Attempts', 'number'], ['Error', 'name'], ['']], damaged.slice(0, 200).map((b) => [b.blockHash.slice(0, 16), called(b.node), count(b.errorCount), b.message || '',
         may('GetBlockInfo') && el('button', { class: 'plain', 'aria-label': 'Details of block ' + b.blockHash.slice(0, 16), onclick: () => whose(b, look) }, 'Details')]), 'There are none.')));
   };
@@ -45,7 +45,7 @@ export default async function work(place) {
     }))));
   const repair = async () => {
     const v = await form('Start a repair', [['type', 'Repair', repairs]], 'Next');
-    if (v && await confirm('Start it now?', [repairs.find(([t]) => t === v.type)[1] + '.', 'It runs in the background on all nodes, and leaves room for requests.', 'It can be started again at any time.'], 'Start')) {
+    if (v && await confirm('Start the repair?', [repairs.find(([t]) => t === v.type)[1] + '.', 'The repair runs in the background on all nodes, and leaves room for requests.', 'A repair can be repeated at any time.'], 'Start')) {
       await attempt(() => post('LaunchRepairOperation', { repairType: v.type === 'scrub' ? { scrub: 'start' } : v.type }, { node: '*' }), 'Repair started.');
       draw();
     }
@@ -65,9 +65,9 @@ const rate = (r) => [mbit(r?.bitsPerSecond), ...(r?.hours || []).map((h) => `${h
 async function limit(l) {
   const night = l.send?.hours?.[0] || l.receive?.hours?.[0];
   const number = (n) => ({ type: 'number', min: '0', step: 'any', value: n === undefined ? '' : n / 1e6 });
-  const v = await form('Bandwidth limit of ' + l.zone, [['send', 'It sends at most, in Mbit/s', number(l.send?.bitsPerSecond), 'Empty: no limit.'], ['receive', 'It receives at most, in Mbit/s', number(l.receive?.bitsPerSecond)],
+  const v = await form('Bandwidth limit of ' + l.zone, [['send', 'Upload limit in Mbit/s', number(l.send?.bitsPerSecond), 'Empty: no limit.'], ['receive', 'Download limit in Mbit/s', number(l.receive?.bitsPerSecond)],
     ['from', 'Other limits from', { type: 'time', value: night?.from || '' }, 'For example at night. Empty: the same all day.'], ['to', 'until', { type: 'time', value: night?.to || '' }],
-    ['sendThen', 'Then it sends at most, in Mbit/s', number(l.send?.hours?.[0]?.bitsPerSecond)], ['receiveThen', 'Then it receives at most, in Mbit/s', number(l.receive?.hours?.[0]?.bitsPerSecond)]], 'Save');
+    ['sendThen', 'Upload limit in these hours, in Mbit/s', number(l.send?.hours?.[0]?.bitsPerSecond)], ['receiveThen', 'Download limit in these hours, in Mbit/s', number(l.receive?.hours?.[0]?.bitsPerSecond)]], 'Save');
   if (!v) return undefined;
   const bits = (text) => text === '' ? {} : { bitsPerSecond: Math.round(text * 1e6) };
   const hours = (text) => v.from && v.to ? { hours: [{ from: v.from, to: v.to, ...bits(text) }] } : {};
@@ -81,10 +81,10 @@ async function whose(b, again) {
   const info = got?.success[b.node];
   if (!info) return;
   await dialog('Block ' + b.blockHash.slice(0, 16), (close) => [
-    el('p', {}, info.present ? `The node has it: ${bytes(info.storedBytes)}.` : 'The node does not have it.'),
-    table([['Objects that need it', 'name']], info.versions.map((v) => [v.backlink?.object?.key || v.backlink?.upload?.key || v.versionId]), 'No object needs it.'),
+    el('p', {}, info.present ? `The node has the block: ${bytes(info.storedBytes)}.` : 'The node does not have the block.'),
+    table([['Objects that need the block', 'name']], info.versions.map((v) => [v.backlink?.object?.key || v.backlink?.upload?.key || v.versionId]), 'No object needs the block.'),
     el('div', { class: 'row' }, may('PurgeBlocks') && el('button', { class: 'danger', onclick: async () => {
-      if (!await confirm('Purge the block?', ['Every object that needs it is deleted. There is no way back.', 'Do it only if no node has a copy, and no disk with one comes back.'], 'Delete those objects', true)) return;
+      if (!await confirm('Purge the block?', ['Every object that needs the block is deleted. There is no way back.', 'Purge only if no node has a copy, and no disk with a copy comes back.'], 'Delete the objects', true)) return;
       if (await attempt(() => post('PurgeBlocks', [b.blockHash], { node: '*' }), 'Objects that needed the block are deleted.')) { close(); again(); }
     } }, 'Purge'), el('button', { class: 'end', onclick: () => close() }, 'Close'))]);
 }
@@ -95,7 +95,7 @@ async function tune() {
   const values = new Map();
   for (const of of Object.values(got.success)) for (const [name, value] of Object.entries(of)) values.set(name, [...new Set([...(values.get(name) || []), value])]);
   const names = [...values.keys()].filter((n) => !/(last-completed|next-run)$/.test(n)).sort(); // those tell, they are not for people to set
-  await dialog('Settings of background work', (close) => [el('p', { class: 'dim' }, 'A tranquility of 2 rests twice as long as it works: raise it to leave more to requests. Settings hold on all nodes, and outlive a restart.'),
+  await dialog('Settings of background work', (close) => [el('p', { class: 'dim' }, 'With a tranquility of 2, a task rests twice as long as it works: a higher value leaves more to requests. Settings hold on all nodes, and outlive a restart.'),
     table([['Setting', 'name'], ['Value'], ['']], names.map((name) => [name, values.get(name).join(', '), may('SetWorkerVariable') && el('button', { class: 'plain', 'aria-label': 'Change ' + name, onclick: async () => {
       const v = await form(name, [['value', 'Value', { required: true, value: values.get(name)[0] }]], 'Save');
       if (v && await attempt(() => post('SetWorkerVariable', { variable: name, value: v.value }, { node: '*' }), [named(name), ` is ${v.value}.`])) { close(); attempt(tune); }

@@ -1,0 +1,113 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// stepScript does a step as a person would, by the words that the page shows: "New bucket"
+// presses a button or link, "Name=photos" fills in a field or chooses from a menu, and
+// "file=cat.txt" answers the browser's question for a file.
+const stepScript = `
+	const [words, value] = %s.split('=');
+	const says = (e) => (e.ariaLabel || (e.matches('label') ? e.firstChild.textContent : e.innerText)).trim();
+	const find = () => words === 'file' ? window.chooser
+		: [...([...document.querySelectorAll('dialog')].at(-1) || document).querySelectorAll(value ? 'label' : 'a, button')].find((e) => e.offsetParent && says(e) === words);
+	for (let i = 0; i < 600 && !find(); i++) await new Promise((w) => setTimeout(w, 50));
+	const e = find();
+	if (!e) return document.body.innerText;
+	if (words === 'file') {
+		const chosen = new DataTransfer();
+		chosen.items.add(new File(['a cat'], value));
+		e.files = chosen.files;
+		e.dispatchEvent(new Event('change'));
+	} else if (value) {
+		e.control.value = e.control.options ? [...e.control.options].find((o) => o.text === value).value : value;
+		e.control.dispatchEvent(new Event('input'));
+	} else e.click();
+	return 'done';`
+
+// browserDialogs stands in for the two dialogs of the browser itself: opening and saving a file.
+const browserDialogs = `
+	HTMLInputElement.prototype.click = function () { window.chooser = this; };
+	HTMLAnchorElement.prototype.click = function () {
+		if (this.isConnected) HTMLElement.prototype.click.call(this); else document.body.append('Saved ' + (window.saved = this.href));
+	};`
+
+// TestConsoleJobs does the ten jobs of docs/console.md from the overview, and holds the manual
+// to the number of steps that each job took.
+func TestConsoleJobs(t *testing.T) {
+	s := harness.Start(t)
+	manual, err := os.ReadFile("../../docs/console.md")
+	must(t, err)
+	p := openConsole(t, s)
+	p.script(browserDialogs)
+	job := func(name, result string, steps ...string) {
+		t.Helper()
+		p.script(`location.hash = '#/plan'`) // the overview is drawn anew
+		p.shows("What this assumes")
+		p.script(`location.hash = '#/overview'`)
+		for _, step := range steps {
+			quoted, err := json.Marshal(step)
+			must(t, err)
+			if got := p.script(fmt.Sprintf(stepScript, quoted)); got != `"done"` {
+				t.Fatalf("%s: no %q in %s", name, step, got)
+			}
+		}
+		p.shows(result)
+		if row := fmt.Sprintf("| %s | %d |", name, len(steps)); !strings.Contains(string(manual), row) {
+			t.Errorf("docs/console.md has no row %s", row)
+		}
+	}
+	answers := func(link string, status int) {
+		t.Helper()
+		resp, err := http.Get(link)
+		must(t, err)
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		must(t, err)
+		if resp.StatusCode != status || status == http.StatusOK && string(body) != "a cat" {
+			t.Errorf("%s answers %s, want %d: %s", link, resp.Status, status, body)
+		}
+	}
+	text := func(expression string) (value string) {
+		t.Helper()
+		must(t, json.Unmarshal([]byte(p.script("return "+expression)), &value))
+		return value
+	}
+
+	job("create a bucket", "Bucket photos created.", "New bucket", "Name=photos", "Create")
+	hangarOn(t, s, 0, "bucket", "set", "photos", "--versioning", "on")
+	job("create a key that reads and writes this bucket", "Secret key", "New key", "Name=phone", "Bucket=photos", "Create")
+	job("upload a file", "1 of 1 uploaded.", "Files of photos", "Upload files", "file=cat.txt")
+	job("download the file", "Saved http", "Files of photos", "Download cat.txt")
+	answers(text("window.saved"), http.StatusOK)
+	job("copy a link to the file", "Anyone with this link", "Files of photos", "Share cat.txt", "Copy the link")
+	answers(text("document.querySelector('dialog pre').innerText"), http.StatusOK)
+	job("set a quota", "Quota of photos changed.", "Quota of photos: none", "Maximum size=5GiB", "Save")
+	p.shows("5.0 GiB")
+	public := s.S3 + "/photos/cat.txt"
+	answers(public, http.StatusForbidden)
+	job("let everybody read the bucket", "anyone can read all files", "photos", "Change Public access", "Make public")
+	answers(public, http.StatusOK)
+	job("delete the file", "cat.txt deleted.", "Files of photos", "Delete cat.txt", "Delete")
+	answers(public, http.StatusForbidden) // strangers may not list, so they are not told that the file is missing
+	job("restore the deleted file", "cat.txt restored.", "Files of photos", "Deleted files", "Restore")
+	answers(public, http.StatusOK)
+	job("delete the key", "Key phone deleted.", "Keys", "Delete phone", "Delete")
+
+	// A folder that is typed without its slash does not open names that begin alike.
+	p.script(`location.hash = '#/overview'`)
+	for _, step := range []string{`"photos"`, `"Change Public access"`, `"Only this folder=cat"`, `"Save"`} {
+		p.script(fmt.Sprintf(stepScript, step))
+	}
+	p.shows("anyone can read cat/")
+	answers(public, http.StatusForbidden)
+}
