@@ -11,7 +11,7 @@ import (
 
 func blockCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "block", GroupID: "care", Short: "Look after blocks that cannot be brought to where they belong",
+		Use: "block", GroupID: "care", Short: "Inspect and repair blocks that fail to resync",
 		Example: "  hangar block list-errors\n  hangar block retry-resync --all",
 	}
 	cmd.AddCommand(blockErrors(c), blockShow(c), blockRetry(c), blockPurge(c))
@@ -20,7 +20,7 @@ func blockCommand(c *client) *cobra.Command {
 
 func blockErrors(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list-errors", Short: "List blocks that could not be brought", Args: cobra.NoArgs,
+		Use: "list-errors", Short: "List blocks that failed to resync", Args: cobra.NoArgs,
 		Example: "  hangar block list-errors\n  hangar block list-errors --node 8f3a",
 	}
 	nodes := c.onNodes(cmd)
@@ -117,7 +117,7 @@ func blockRetry(c *client) *cobra.Command {
 func blockPurge(c *client) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "purge HASH…", Short: "Delete all objects that need blocks which are lost", Args: cobra.MinimumNArgs(1),
-		Long:    "Delete all objects and unfinished uploads that need blocks which are lost for\never. What is left of them is gone then.",
+		Long:    "Delete all objects and unfinished uploads that need blocks which are lost for\never. The rest of their data is deleted too.",
 		Example: "  hangar block purge 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
 	}
 	nodes := c.onNodes(cmd)

@@ -19,7 +19,7 @@ func bucketWebsite(c *client) *cobra.Command {
 	var allow, deny bool
 	var index, errorDocument string
 	cmd := &cobra.Command{
-		Use: "website BUCKET", Short: "Serve a bucket as a website, or stop that", Args: cobra.ExactArgs(1),
+		Use: "website BUCKET", Short: "Turn the website of a bucket on or off", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: args(false, c.bucketNames),
 		Example:           "  hangar bucket website blog --allow --index-document index.html --error-document 404.html\n  hangar bucket website blog --deny",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -164,7 +164,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 func bucketCleanup(c *client) *cobra.Command {
 	var older string
 	cmd := &cobra.Command{
-		Use: "cleanup-incomplete-uploads BUCKET", Short: "Drop uploads in parts that nobody finished", Args: cobra.ExactArgs(1),
+		Use: "cleanup-incomplete-uploads BUCKET", Short: "Delete unfinished multipart uploads", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: args(false, c.bucketNames),
 		Example:           "  hangar bucket cleanup-incomplete-uploads photos --older-than 1d",
 		RunE: func(cmd *cobra.Command, args []string) error {

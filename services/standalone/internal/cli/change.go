@@ -67,8 +67,8 @@ func progressBar(s adminv2.Service) string {
 
 func layoutWatch(c *client) *cobra.Command {
 	return &cobra.Command{
-		Use: "watch", Short: "Show how far a layout change is until it is done", Args: cobra.NoArgs,
-		Long:    "Show how far a layout change is until it is done: a bar on a terminal, else a\nline when something changes. Leaving it stops nothing.",
+		Use: "watch", Short: "Show the progress of a layout change until its end", Args: cobra.NoArgs,
+		Long:    "Show the progress of a layout change until its end: a bar on a terminal, else a\nline when something changes. Leaving it stops nothing.",
 		Example: "  hangar layout watch",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.watch(cmd, 0) },
 	}
@@ -221,8 +221,8 @@ func layoutSkip(c *client) *cobra.Command {
 func layoutAbort(c *client) *cobra.Command {
 	var version uint64
 	cmd := &cobra.Command{
-		Use: "abort", Short: "Take the layout change back that is under way", Args: cobra.NoArgs,
-		Long:    "Take the layout change back that is under way: data stays where it was, and\nthe layout goes back to the roles before. A service whose data is in place\nalready stays there.",
+		Use: "abort", Short: "Abort the running layout change", Args: cobra.NoArgs,
+		Long:    "Abort the running layout change: data stays where it was, and\nthe layout goes back to the roles before. A service whose data is in place\nalready stays there.",
 		Example: "  hangar layout abort",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			version, err := c.underWay(cmd, version)

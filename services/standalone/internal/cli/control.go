@@ -32,7 +32,7 @@ so with HANGAR_NATS_USER and HANGAR_NATS_PASSWORD_FILE.`,
 			if err := s.ControlExport(cmd.Context(), at, args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "The control state is in %s. It holds the secrets of all keys.\n", args[0])
+			fmt.Fprintf(cmd.OutOrStdout(), "The control state is in %s. The file holds the secrets of all keys.\n", args[0])
 			return nil
 		},
 	}

@@ -14,7 +14,7 @@ func keyRenew(c *client) *cobra.Command {
 	var keep string
 	var finish bool
 	cmd := &cobra.Command{
-		Use: "renew KEY", Short: "Give a key a new secret; the old one stays valid for a time", Args: cobra.ExactArgs(1),
+		Use: "renew KEY", Short: "Give a key a new secret; the old secret stays valid for a time", Args: cobra.ExactArgs(1),
 		Long: "Give a key a new secret, and print it. The old secret stays valid for a week, or\nas long as --keep says, so that clients can change to the new one while they work.\n" +
 			"The key keeps its id and its rights. Temporary keys end with the secret that they\nwere made with. If somebody else knows the secret, end it at once: --keep 0.",
 		ValidArgsFunction: args(false, c.keyNames),
@@ -40,7 +40,7 @@ func keyRenew(c *client) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&keep, "keep", "7d", "how long the old secret stays valid, such as 12h or 30d; 0 ends it at once")
-	cmd.Flags().BoolVar(&finish, "finish", false, "end the old secret now, and make no new one")
+	cmd.Flags().BoolVar(&finish, "finish", false, "end the old secret now, and make no new secret")
 	cmd.MarkFlagsMutuallyExclusive("keep", "finish")
 	return cmd
 }

@@ -9,11 +9,11 @@ import (
 
 func metaCommand(c *client, s Servers) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "meta", GroupID: "care", Short: "Keep copies of nodes' metadata, and bring a node back from one",
+		Use: "meta", GroupID: "care", Short: "Make and restore snapshots of metadata",
 		Example: "  hangar meta snapshot --all",
 	}
 	snapshot := &cobra.Command{
-		Use: "snapshot", Short: "Have nodes keep a copy of their metadata beside it", Args: cobra.NoArgs,
+		Use: "snapshot", Short: "Make a snapshot of metadata on each node", Args: cobra.NoArgs,
 		Example: "  hangar meta snapshot --all\n  hangar meta snapshot --node 8f3a",
 	}
 	nodes := c.onNodes(snapshot)

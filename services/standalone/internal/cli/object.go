@@ -50,7 +50,7 @@ func prefixOf(args []string) string { return strings.Join(args[1:], "") }
 
 func objectDeleted(c *client) *cobra.Command {
 	return &cobra.Command{
-		Use: "deleted BUCKET [PREFIX]", Short: "List deleted objects that can be brought back", Args: cobra.RangeArgs(1, 2),
+		Use: "deleted BUCKET [PREFIX]", Short: "List deleted objects that can be restored", Args: cobra.RangeArgs(1, 2),
 		ValidArgsFunction: args(false, c.bucketNames),
 		Example:           "  hangar object deleted photos\n  hangar object deleted photos 2026/",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -67,7 +67,7 @@ func objectDeleted(c *client) *cobra.Command {
 				for _, o := range all.Objects {
 					t.Row(p.Since(o.Deleted), terminal.Bytes(o.Bytes), terminal.Count(o.Versions), o.Key)
 				}
-				p.List(t, "Nothing that was deleted can be brought back. Only buckets with versions keep it.")
+				p.List(t, "No deleted object can be restored. Only buckets with versioning keep deleted objects.")
 			})
 		},
 	}
@@ -76,7 +76,7 @@ func objectDeleted(c *client) *cobra.Command {
 func objectRestore(c *client) *cobra.Command {
 	var since time.Duration
 	cmd := &cobra.Command{
-		Use: "restore BUCKET PREFIX", Short: "Bring deleted objects back, as they were before", Args: cobra.ExactArgs(2),
+		Use: "restore BUCKET PREFIX", Short: "Restore deleted objects", Args: cobra.ExactArgs(2),
 		Long: `Bring back all deleted objects whose keys begin with PREFIX, as they were before
 they were deleted. Objects that are there stay as they are. The prefix "" is all.`,
 		ValidArgsFunction: args(false, c.bucketNames),

@@ -27,17 +27,17 @@ var repairs = []struct{ use, kind, short string }{
 	{"block-refs", "blockRefs", "Drop references to blocks whose version is gone"},
 	{"block-rc", "blockRc", "Count the references of all blocks again"},
 	{"rebalance", "rebalance", "Spread blocks over the disks of a node again"},
-	{"aliases", "aliases", "Bring names of buckets and what they name in line"},
+	{"aliases", "aliases", "Repair the aliases of buckets"},
 	{"counters", "counters", "Count the objects of all buckets again"},
-	{"lifecycle", "lifecycle", "Delete now what the lifecycle rules of buckets want gone"},
-	{clearResyncQueue, "clearResyncQueue", "Forget which blocks are to be brought or dropped; comparing finds them again"},
+	{"lifecycle", "lifecycle", "Apply the lifecycle rules of buckets now"},
+	{clearResyncQueue, "clearResyncQueue", "Clear the resync queue; the next comparison fills the queue again"},
 }
 
 const clearResyncQueue = "clear-resync-queue"
 
 func repairCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "repair", GroupID: "care", Short: "Have nodes check and mend what they hold",
+		Use: "repair", GroupID: "care", Short: "Check and repair the data of nodes",
 		Long:    "Have nodes check and mend what they hold. It runs in the background: see\nhangar worker list, or wait for it with --wait. The scrub, tables, counters,\nmultipart-uploads, versions and block-rc also begin by themselves about once a\nmonth, lifecycle every day: see hangar worker set.",
 		Example: "  hangar repair tables\n  hangar repair scrub start --wait\n  hangar repair blocks --node 8f3a",
 	}
@@ -46,7 +46,7 @@ func repairCommand(c *client) *cobra.Command {
 		if r.use == clearResyncQueue {
 			run := sub.RunE
 			sub.RunE = func(cmd *cobra.Command, args []string) error {
-				if err := c.confirm(cmd, "Forget which blocks are to be brought or dropped?"); err != nil {
+				if err := c.confirm(cmd, "Clear the resync queue?"); err != nil {
 					return err
 				}
 				return run(cmd, args)

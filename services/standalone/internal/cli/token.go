@@ -148,7 +148,7 @@ func tokenSet(c *client) *cobra.Command {
 	var name string
 	var e expiry
 	cmd := c.onToken(&cobra.Command{
-		Use: "set TOKEN", Short: "Change what a token opens, its name, or how long it is valid", Args: cobra.ExactArgs(1),
+		Use: "set TOKEN", Short: "Change the scope, name or expiry of a token", Args: cobra.ExactArgs(1),
 		Example: "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
 	}, func(cmd *cobra.Command, id string, _ []string) (adminclient.Answer, error) {
 		in := adminv2.TokenChange{NeverExpires: e.never}
@@ -174,7 +174,7 @@ func tokenSet(c *client) *cobra.Command {
 
 func tokenDelete(c *client) *cobra.Command {
 	return c.dangerous(&cobra.Command{
-		Use: "delete TOKEN", Short: "Delete a token; it is refused at once", Args: cobra.ExactArgs(1),
+		Use: "delete TOKEN", Short: "Delete a token; clients using the token are refused at once", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: args(false, c.tokenNames),
 		Example:           "  hangar admin-token delete monitoring --yes",
 		RunE: func(cmd *cobra.Command, args []string) error {

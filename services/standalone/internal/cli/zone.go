@@ -14,7 +14,7 @@ import (
 
 func zoneCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "zone", GroupID: "cluster", Short: "Say what background work may use of the lines between zones",
+		Use: "zone", GroupID: "cluster", Short: "Limit the bandwidth of background work between zones",
 		Example: "  hangar zone limit attic 5Mbit --hours 01-06=40Mbit",
 	}
 	cmd.AddCommand(zoneLimitCommand(c))
