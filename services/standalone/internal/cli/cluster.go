@@ -227,7 +227,7 @@ func nodeList(c *client) *cobra.Command {
 
 func nodeInfo(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "info", Short: "Show what nodes say of themselves", Args: cobra.NoArgs,
+		Use: "info", Short: "Show versions and hosts of nodes", Args: cobra.NoArgs,
 		Example: "  hangar node info\n  hangar node info --node 8f3a",
 	}
 	nodes := c.onNodes(cmd)
@@ -254,7 +254,7 @@ func nodeInfo(c *client) *cobra.Command {
 
 func nodeStatistics(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "statistics", Short: "Show what nodes hold and what they have to do", Args: cobra.NoArgs,
+		Use: "statistics", Short: "Show the data and the queues of nodes", Args: cobra.NoArgs,
 		Example: "  hangar node statistics\n  hangar node statistics --node 8f3a",
 	}
 	nodes := c.onNodes(cmd)
@@ -313,7 +313,7 @@ func printDirectories(p *terminal.Page, n adminv2.NodeStatistics) {
 
 func statsCommand(c *client) *cobra.Command {
 	return &cobra.Command{
-		Use: "stats", GroupID: "cluster", Short: "Show what the whole cluster holds and what is free", Args: cobra.NoArgs,
+		Use: "stats", GroupID: "cluster", Short: "Show the usage and free space of the cluster", Args: cobra.NoArgs,
 		Example: "  hangar stats\n  hangar stats --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.get(cmd, "GetClusterStatistics", nil)

@@ -14,11 +14,11 @@ import (
 
 func eventsCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "events", GroupID: "cluster", Short: "See whether programs hear of what changes in buckets",
+		Use: "events", GroupID: "cluster", Short: "Inspect and test event notifications",
 		Example: "  hangar events status\n  hangar events test orders",
 	}
 	status := &cobra.Command{
-		Use: "status", Short: "Show who is to hear of which bucket, and what waits", Args: cobra.NoArgs, Example: "  hangar events status",
+		Use: "status", Short: "Show the event targets of buckets, and their queues", Args: cobra.NoArgs, Example: "  hangar events status",
 		Long: "Show which targets are to hear of changes in which buckets, how many events each has\nnot taken yet, and why. HANGAR_EVENT_TARGETS makes targets known (docs/events.md).",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.get(cmd, "ListEventRoutes", nil)

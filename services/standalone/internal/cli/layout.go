@@ -31,7 +31,7 @@ func zonesText(s *adminv2.LayoutParameters) string {
 
 func layoutCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "layout", GroupID: "cluster", Short: "Say which nodes hold data, and where they stand",
+		Use: "layout", GroupID: "cluster", Short: "Assign zones and capacities to nodes",
 		Long: `A layout gives storage nodes a zone and a capacity. Changes are staged by
 assign, remove and config, looked at with preview, and take effect together
 with apply. Data then moves while the cluster goes on serving; watch shows how
@@ -46,7 +46,7 @@ far it is.`,
 func layoutShow(c *client) *cobra.Command {
 	var staged bool
 	cmd := &cobra.Command{
-		Use: "show", Short: "Show the layout, what is staged and what is under way", Args: cobra.NoArgs,
+		Use: "show", Short: "Show the layout, staged changes and the running change", Args: cobra.NoArgs,
 		Example: "  hangar layout show\n  hangar layout show --staged",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if staged {
@@ -66,8 +66,8 @@ func layoutShow(c *client) *cobra.Command {
 func layoutPreviewCommand(c *client) *cobra.Command {
 	var mbit float64
 	cmd := &cobra.Command{
-		Use: "preview", Short: "Show what applying the staged changes would do", Args: cobra.NoArgs,
-		Long:    "Show what applying the staged changes would do: which node holds how much, how\nmuch is copied and how long that takes, and what may fail then.",
+		Use: "preview", Short: "Preview the staged changes", Args: cobra.NoArgs,
+		Long:    "Preview the staged changes: which node holds how much, how\nmuch is copied and how long that takes, and what may fail then.",
 		Example: "  hangar layout preview\n  hangar layout preview --mbit 40",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.preview(cmd, mbit) },
 	}
@@ -182,7 +182,7 @@ func layoutConfig(c *client) *cobra.Command {
 				return wrong(errors.New("--metadata-copies is at least 1"))
 			}
 			if consistency == "dangerous" {
-				if err := c.confirm(cmd, "Acknowledge writes that one node alone has, and that are lost with it?"); err != nil {
+				if err := c.confirm(cmd, "Acknowledge writes that a single node has, and that are lost with that node?"); err != nil {
 					return err
 				}
 			}
@@ -290,7 +290,7 @@ func (c *client) apply(cmd *cobra.Command, version uint64, wait bool) error {
 
 func layoutRevert(c *client) *cobra.Command {
 	return &cobra.Command{
-		Use: "revert", Short: "Drop what is staged", Args: cobra.NoArgs,
+		Use: "revert", Short: "Discard the staged changes", Args: cobra.NoArgs,
 		Example: "  hangar layout revert",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.post(cmd, "RevertClusterLayout", nil, map[string]any{})

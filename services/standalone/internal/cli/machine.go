@@ -16,7 +16,7 @@ import (
 
 func machineCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "machine", GroupID: "cluster", Short: "List the machines of the cluster, and take one out",
+		Use: "machine", GroupID: "cluster", Short: "List and remove machines of the cluster",
 		Long:    "List the machines that hangar join made one cluster, and take one out. What another\nmachine needs to come in is printed by hangar invite.",
 		Example: "  hangar machine list\n  hangar machine remove attic\n  hangar machine remove attic --lost",
 	}
@@ -26,7 +26,7 @@ func machineCommand(c *client) *cobra.Command {
 
 func machineListCommand(c *client) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the machines, and what they are needed for", Args: cobra.NoArgs,
+		Use: "list", Short: "List the machines and their duties", Args: cobra.NoArgs,
 		Example: "  hangar machine list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.get(cmd, "ListMachines", nil)
@@ -100,14 +100,14 @@ Changes of the layout that are staged are applied in the same step.`,
 			m := l.Machines[0]
 			switch {
 			case m.Here:
-				return fmt.Errorf("%s is this machine: type the command on another one, or give --endpoint and --token of another one", m.Name)
+				return fmt.Errorf("%s is this machine: type the command on another machine, or give --endpoint and --token of another machine", m.Name)
 			case lost:
 				return c.loseMachine(cmd, m, giveUp)
 			}
 			return c.removeMachine(cmd, m)
 		},
 	}
-	cmd.Flags().BoolVar(&lost, "lost", false, "it was stolen or died: lock it out at once")
+	cmd.Flags().BoolVar(&lost, "lost", false, "the machine was stolen or died: lock the machine out at once")
 	cmd.Flags().BoolVar(&giveUp, "give-up", false, "with --lost: lock it out although it has the only copies of something")
 	return c.dangerous(cmd)
 }
