@@ -7,7 +7,9 @@ import (
 	"bufio"
 	"context"
 	"crypto/hmac"
+	"crypto/md5"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -93,11 +95,23 @@ func (c *Client) Do(method, key, query string, body []byte, keep bool) (Response
 
 // DoSeen is Do with a causality token, unless that is empty.
 func (c *Client) DoSeen(token, method, key, query string, body []byte, keep bool) (Response, error) {
+	return c.do(tokenHeader, token, method, key, query, body, keep)
+}
+
+// Configure puts a setting of the bucket, such as "lifecycle".
+func (c *Client) Configure(setting string, document []byte) error {
+	sum := md5.Sum(document)
+	_, err := c.do("Content-MD5", base64.StdEncoding.EncodeToString(sum[:]), fasthttp.MethodPut, "", setting, document, true)
+	return err
+}
+
+// do is Do with one more header, unless its value is empty.
+func (c *Client) do(header, value, method, key, query string, body []byte, keep bool) (Response, error) {
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
 	defer fasthttp.ReleaseResponse(resp)
-	if token != "" {
-		req.Header.Set(tokenHeader, token)
+	if value != "" {
+		req.Header.Set(header, value)
 	}
 	uri := c.prepare(req, method, key, query, body)
 	if err := c.http.Do(req, resp); err != nil {

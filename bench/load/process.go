@@ -59,6 +59,10 @@ func Memory(pids ...int) (int64, error) {
 	return sum(pids, func(pid int) (int64, error) { return memory(pid, "VmRSS:") })
 }
 
+// PrivateMemory is the part of Memory that is no page of a file, such as the program itself:
+// the system can neither share that part nor drop it.
+func PrivateMemory(pid int) (int64, error) { return memory(pid, "RssAnon:") }
+
 func memory(pid int, field string) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

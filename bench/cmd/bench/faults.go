@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
-	"strings"
 	"syscall"
 	"text/tabwriter"
 	"time"
@@ -72,9 +72,8 @@ func runFaults(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	only := o.only
-	if only == "" {
-		only = "10MiB" // smaller ones are no blocks
+	if o.only == nil {
+		o.only = regexp.MustCompile("10MiB") // the load that asks most of block nodes
 	}
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	defer func() { err = errors.Join(err, out.Flush()) }() // also what was measured before an error
@@ -85,7 +84,7 @@ func runFaults(ctx context.Context, o options) (err error) {
 			return fmt.Errorf("%s has no three nodes", v.name)
 		}
 		for _, w := range workloads(listed) {
-			if !strings.Contains(w.name, only) {
+			if !o.runs(w) {
 				continue
 			}
 			for _, f := range faults() {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"syscall"
 	"time"
 )
@@ -23,12 +24,16 @@ func main() {
 	flag.DurationVar(&o.turn, "turn", 0, "length of a turn (default 3s; with -faults 15s before a fault and as long with it)")
 	flag.IntVar(&o.rounds, "rounds", 3, "turns of each side per workload; the median counts")
 	flag.StringVar(&o.ops, "ops", "", "address at which hangar serves profiles while it is measured")
-	flag.StringVar(&o.only, "only", "", "run only workloads whose name contains this")
+	flag.Func("only", "run only workloads whose name matches this expression", func(text string) (err error) {
+		o.only, err = regexp.Compile(text)
+		return err
+	})
 	flag.StringVar(&o.peers, "peers", "", "compare with other stores, whose binaries are in this folder")
 	flag.StringVar(&o.servers, "servers", "", "compare only servers whose name matches this expression, also with -faults or -for")
-	flag.StringVar(&o.write, "write", "", "with -peers or -faults: write the tables into this page, too")
+	flag.StringVar(&o.write, "write", "", "with -peers, -faults or -idle: write the tables into this page, too")
 	flag.DurationVar(&o.long, "for", 0, "measure memory instead, under a mixed load of this length")
 	flag.DurationVar(&o.steady, "steady", 0, "measure how long single small writes take instead, under an even load of this length")
+	flag.DurationVar(&o.idle, "idle", 0, "measure the memory of idle processes instead, after a rest of this length")
 	faults := flag.Bool("faults", false, "measure three nodes instead of which one is killed, paused or slowed down")
 	scrub := flag.Bool("scrub", false, "measure reads beside a scrub instead")
 	polls := flag.Bool("polls", false, "measure polls of K2V instead")
@@ -50,6 +55,8 @@ func main() {
 		what, turn = runFaults, 15*time.Second
 	case o.long > 0:
 		what = runLong
+	case o.idle > 0:
+		what = runIdle
 	case o.steady > 0:
 		what = runSteady
 	case o.peers != "" || o.servers != "":

@@ -29,8 +29,8 @@ type server struct {
 	promise string
 	// rival is the way to run Hangar that it is compared with.
 	rival string
-	// only workloads whose name contains this tell anything new about it.
-	only string
+	// writesOnly: only workloads that write tell anything new about it.
+	writesOnly bool
 	// program is the file that it needs of o.peers; empty for Hangar.
 	program string
 	// node is the process of one of three nodes with blocks, if there are three.
@@ -55,10 +55,10 @@ func servers() []server {
 			return err
 		}},
 		{name: "Garage", promise: "1 copy, not synced", rival: oneProcess, program: "garage", start: startGarage(1, false)},
-		{name: "Garage, fsync", promise: "1 copy, synced", rival: oneProcess, only: "PUT", program: "garage", start: startGarage(1, true)},
+		{name: "Garage, fsync", promise: "1 copy, synced", rival: oneProcess, writesOnly: true, program: "garage", start: startGarage(1, true)},
 		{name: "MinIO, 4 drives", promise: "2 parts and 2 of parity, synced", rival: oneProcess, program: "minio", start: startMinIO(1)},
 		{name: "SeaweedFS", promise: "1 copy, not synced", rival: oneProcess, program: "weed", start: startSeaweedFS(false)},
-		{name: "SeaweedFS, fsync", promise: "1 copy, synced", rival: oneProcess, only: "PUT", program: "weed", start: startSeaweedFS(true)},
+		{name: "SeaweedFS, fsync", promise: "1 copy, synced", rival: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
 		{name: oneCopy, separate: true, promise: "1 copy, synced", start: func(ctx context.Context, s *side, o options) error {
 			return s.startCluster(ctx, o, filepath.Join(s.dir, "data"), 1)
 		}},
@@ -67,7 +67,7 @@ func servers() []server {
 			return s.startCluster(ctx, o, filepath.Join(s.dir, "data"), 3)
 		}},
 		{name: "Garage, 3 nodes", separate: true, promise: "3 copies, not synced", rival: threeCopies, program: "garage", node: "garage-3", start: startGarage(3, false)},
-		{name: "Garage, 3 nodes, fsync", separate: true, promise: "3 copies, 2 of them synced", rival: threeCopies, only: "PUT", program: "garage", start: startGarage(3, true)},
+		{name: "Garage, 3 nodes, fsync", separate: true, promise: "3 copies, 2 of them synced", rival: threeCopies, writesOnly: true, program: "garage", start: startGarage(3, true)},
 		{name: "MinIO, 4 nodes", separate: true, promise: "2 parts and 2 of parity, synced", rival: threeCopies, program: "minio", start: startMinIO(4)},
 	}
 }
@@ -113,8 +113,11 @@ func (v server) open(ctx context.Context, o options) (*side, error) {
 	}
 	s := &side{name: v.name, dir: dir}
 	err = v.start(ctx, s, o)
-	if err == nil {
-		err = fill("first", 100, 4*kib)(s.client)
+	first := func() error { return fill("first", 100, 4*kib)(s.client) }
+	if err == nil && v.program == "weed" { // its gateway serves before its volumes are there
+		err = s.await(ctx, first)
+	} else if err == nil {
+		err = first()
 	}
 	if err != nil {
 		s.stop()
@@ -142,18 +145,18 @@ func runPeers(ctx context.Context, o options) (err error) {
 		return fmt.Errorf("the disk alone: %w", err)
 	}
 	fmt.Println(alone)
-	c := comparison{o: o, disk: alone, servers: all}
+	c := comparison{o: o, disk: alone, servers: all, versions: versions(ctx, o, all)}
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	defer func() { err = errors.Join(err, out.Flush()) }() // also what was measured before an error
 	fmt.Fprintln(out, header)
-	for _, w := range workloads(listed) {
-		if !strings.Contains(w.name, o.only) || w.name == multipartName {
+	for _, w := range append(workloads(listed), day()) {
+		if !o.runs(w) || w.name == multipartName {
 			continue
 		}
 		fmt.Fprintf(os.Stderr, "running %s…\n", w.name)
 		var taking []*side
 		for i, v := range all {
-			if strings.Contains(w.name, v.only) {
+			if !v.writesOnly || strings.HasPrefix(w.name, "PUT") || w.name == dayName {
 				taking = append(taking, sides[i])
 			}
 		}
@@ -230,6 +233,7 @@ admin_token = %[10]q
 			return err
 		}
 		s.client = load.NewClient(s3[0], region, keyID, secret, bucket)
+		s.admin, s.repairs = adminAPI{admin[0], garageToken}, garageRepairs
 		return s.await(ctx, func() error { return serves(ctx, "http://"+admin[0]+"/health") })
 	}
 }
@@ -246,7 +250,9 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 	var roles []role
 	for i := range admin {
 		var info struct{ Success map[string]any }
-		if err := s.await(ctx, func() error { return ask(ctx, admin[i], http.MethodGet, "GetNodeInfo?node=self", nil, &info) }); err != nil {
+		if err := s.await(ctx, func() error {
+			return adminAPI{admin[i], garageToken}.ask(ctx, http.MethodGet, "GetNodeInfo?node=self", nil, &info)
+		}); err != nil {
 			return err
 		}
 		for id := range info.Success {
@@ -255,9 +261,10 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 		}
 	}
 	var made struct{ ID string }
-	post := func(operation string, in any) error { return ask(ctx, admin[0], http.MethodPost, operation, in, &made) }
+	first := adminAPI{admin[0], garageToken}
+	post := func(operation string, in any) error { return first.ask(ctx, http.MethodPost, operation, in, &made) }
 	if len(peers) > 1 {
-		if err := ask(ctx, admin[0], http.MethodPost, "ConnectClusterNodes", peers[1:], nil); err != nil {
+		if err := first.ask(ctx, http.MethodPost, "ConnectClusterNodes", peers[1:], nil); err != nil {
 			return err
 		}
 	}
@@ -280,17 +287,20 @@ func (s *side) layOutGarage(ctx context.Context, rpc, admin []string) error {
 	})
 }
 
-// ask makes a request of Garage's Admin API.
-func ask(ctx context.Context, addr, method, operation string, in, out any) error {
+// adminAPI is the Admin API of Garage or Hangar.
+type adminAPI struct{ addr, token string }
+
+// ask makes a request.
+func (a adminAPI) ask(ctx context.Context, method, operation string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+"/v2/"+operation, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+a.addr+"/v2/"+operation, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Authorization", "Bearer "+garageToken)
+	req.Header.Set("Authorization", "Bearer "+a.token)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return err
@@ -366,12 +376,13 @@ func startSeaweedFS(sync bool) func(context.Context, *side, options) error {
 			return err
 		}
 		weed := filepath.Join(o.peers, "weed")
-		if err := s.run(ctx, "weed", settings(s), weed, "server", "-dir="+s.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
-			"-master.peers=none", "-master.telemetry=false", "-master.port="+port(at[0]), "-master.port.grpc="+port(at[1]),
-			"-volume.max=100", "-volume.preStopSeconds=0", "-volume.port="+port(at[2]), "-volume.port.grpc="+port(at[3]),
-			"-filer", "-filer.port="+port(at[4]), "-filer.port.grpc="+port(at[5]), "-filer.localSocket="+filepath.Join(s.dir, "filer.sock"),
-			"-s3", "-s3.port="+port(at[6]), "-s3.port.grpc="+port(at[7]), "-s3.port.iceberg=0", "-s3.port.lance=0",
-			"-s3.config="+keys, "-s3.localSocket="+filepath.Join(s.dir, "s3.sock")); err != nil {
+		args := []string{"server", "-dir=" + s.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
+			"-master.peers=none", "-master.telemetry=false", "-master.port=" + port(at[0]), "-master.port.grpc=" + port(at[1]),
+			"-volume.max=100", "-volume.preStopSeconds=0", "-volume.port=" + port(at[2]), "-volume.port.grpc=" + port(at[3]),
+			"-filer", "-filer.port=" + port(at[4]), "-filer.port.grpc=" + port(at[5]), "-filer.localSocket=" + filepath.Join(s.dir, "filer.sock"),
+			"-s3", "-s3.port=" + port(at[6]), "-s3.port.grpc=" + port(at[7]),
+			"-s3.config=" + keys, "-s3.localSocket=" + filepath.Join(s.dir, "s3.sock")}
+		if err := s.run(ctx, "weed", settings(s), weed, append(args, withoutCatalogs(ctx, weed, "-s3.")...)...); err != nil {
 			return err
 		}
 		if err := s.makeBucket(ctx, at[6]); err != nil || !sync {
@@ -397,15 +408,16 @@ func startSeaweedFSApart(ctx context.Context, s *side, o options) error {
 	if err != nil {
 		return err
 	}
+	weed := filepath.Join(o.peers, "weed")
 	master, filer := weedAddress(at[0], at[1]), weedAddress(at[4], at[5])
 	for i, args := range [][]string{
 		{"master", "-ip=127.0.0.1", "-mdir=" + s.dir, "-peers=none", "-telemetry=false"},
 		{"volume", "-ip=127.0.0.1", "-dir=" + s.dir, "-master=" + master, "-max=100", "-preStopSeconds=0"},
 		{"filer", "-ip=127.0.0.1", "-defaultStoreDir=" + s.dir, "-master=" + master, "-localSocket=" + filepath.Join(s.dir, "filer.sock")},
-		{"s3", "-filer=" + filer, "-config=" + keys, "-port.iceberg=0", "-port.lance=0", "-localSocket=" + filepath.Join(s.dir, "s3.sock")},
+		append([]string{"s3", "-filer=" + filer, "-config=" + keys, "-localSocket=" + filepath.Join(s.dir, "s3.sock")}, withoutCatalogs(ctx, weed, "-")...),
 	} {
 		args = append(args, "-ip.bind=127.0.0.1", "-port="+port(at[2*i]), "-port.grpc="+port(at[2*i+1]))
-		if err := s.run(ctx, "weed-"+args[0], settings(s), filepath.Join(o.peers, "weed"), args...); err != nil {
+		if err := s.run(ctx, "weed-"+args[0], settings(s), weed, args...); err != nil {
 			return err
 		}
 		if err := s.await(ctx, func() error { return listens(ctx, at[2*i+1]) }); err != nil {

@@ -18,10 +18,11 @@ const ahead = 1.1
 
 // comparison is what servers did in one run.
 type comparison struct {
-	o       options
-	disk    disk
-	servers []server
-	done    []compared
+	o        options
+	disk     disk
+	servers  []server
+	versions string // of the peers, as a sentence
+	done     []compared
 }
 
 // compared is what each server did at one workload, by its name.
@@ -46,8 +47,8 @@ func (c *comparison) write() error {
 			continue
 		}
 		var b strings.Builder
-		fmt.Fprintf(&b, "Taken on %s with %s: the median of %d turns of %v. %s\n\n",
-			time.Now().UTC().Format(time.DateOnly), machine(), c.o.rounds, c.o.turn, c.disk)
+		fmt.Fprintf(&b, "Taken on %s with %s: the median of %d turns of %v. %s%s\n\n",
+			time.Now().UTC().Format(time.DateOnly), machine(), c.o.rounds, c.o.turn, c.disk, c.versions)
 		c.rates(&b, group)
 		c.whereAhead(&b, group)
 		c.details(&b, group)
@@ -89,6 +90,9 @@ func (c *comparison) rates(b *strings.Builder, group []server) {
 			cell := "" // as without syncs
 			if r, ok := w.results[v.name]; ok {
 				cell = w.rate(r)
+				if w.name == dayName {
+					cell += ", p99 " + short(r.P99)
+				}
 			}
 			fmt.Fprintf(b, " | %s", cell)
 		}

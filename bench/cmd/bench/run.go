@@ -8,8 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"text/tabwriter"
 	"time"
@@ -21,14 +21,18 @@ type options struct {
 	bin, dir string
 	turn     time.Duration
 	rounds   int
-	only     string
+	only     *regexp.Regexp // the workloads that are run; nil for the usual ones
 	ops      string
 	peers    string        // where the binaries of other stores are
 	servers  string        // which are measured, where there are several
 	write    string        // the page that tells of them
 	long     time.Duration // of one load
 	steady   time.Duration // of an even load
+	idle     time.Duration // of a rest
 }
+
+// runs reports whether a workload was asked for.
+func (o options) runs(w workload) bool { return o.only == nil || o.only.MatchString(w.name) }
 
 func run(ctx context.Context, o options) error {
 	ours, _, err := startOurs(ctx, o)
@@ -49,7 +53,7 @@ func run(ctx context.Context, o options) error {
 	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(out, header)
 	for _, w := range append(workloads(10_000), itemWorkloads()...) {
-		if !strings.Contains(w.name, o.only) {
+		if !o.runs(w) {
 			continue
 		}
 		fmt.Fprintf(os.Stderr, "running %s…\n", w.name)
@@ -108,7 +112,9 @@ func (w workload) measure(ctx context.Context, o options, sides ...*side) ([]loa
 			if err := calm(ctx, o.dir, sides); err != nil {
 				return nil, err
 			}
-			r, err := load.Run(s.pids(), w.clients, o.turn, w.limit, w.work(w.of(s)))
+			r, err := s.during(ctx, w, func() (load.Result, error) {
+				return load.Run(s.pids(), w.clients, o.turn, w.limit, w.work(w.of(s)))
+			})
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", s.name, err)
 			}

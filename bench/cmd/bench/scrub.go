@@ -43,7 +43,7 @@ func runScrub(ctx context.Context, o options) error {
 	if err := fill("scrub", scrubbed, mib)(ours.client); err != nil {
 		return err
 	}
-	operator := operator{bin: filepath.Join(o.bin, "hangar"), args: []string{"--endpoint", "http://" + admin, "--data", o.dir}}
+	operator := operator{bin: filepath.Join(o.bin, "hangar"), args: []string{"--endpoint", "http://" + admin, "--token", adminToken}}
 	turns := map[string][]load.Result{}
 	for range o.rounds {
 		for _, mode := range scrubModes {

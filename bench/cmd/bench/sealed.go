@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"text/tabwriter"
 )
 
@@ -32,7 +31,7 @@ func runSealed(ctx context.Context, o options) error {
 	}
 	const listed = 1000
 	for _, w := range workloads(listed) {
-		if !strings.Contains(w.name, o.only) {
+		if !o.runs(w) {
 			continue
 		}
 		r, err := w.measure(ctx, o, plain, sealed)

@@ -21,9 +21,11 @@ import (
 
 const (
 	region = "hangar"
-	keyID  = "GKbench0000000000000000001"
+	keyID  = "GK0123456789abcdef01234567" // Garage 2.2 takes only this form
 	secret = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 	bucket = "bench"
+	// adminToken is Hangar's.
+	adminToken = "bench-admin-token-0123456789"
 
 	startTimeout = time.Minute
 	stopTimeout  = 20 * time.Second
@@ -34,6 +36,9 @@ type side struct {
 	name   string
 	client *load.Client
 	k2v    *load.Client
+	// admin takes orders for repairs, the types of LaunchRepairOperation.
+	admin   adminAPI
+	repairs []any
 	// members are its processes that are measured.
 	members  []member
 	programs []*program // that were started for it
@@ -196,6 +201,7 @@ func (s *side) startOne(ctx context.Context, o options, dir string, settings ...
 	}
 	s.client = load.NewClient(at[0], region, keyID, secret, bucket)
 	s.k2v = load.NewK2VClient(at[1], region, keyID, secret, bucket)
+	s.admin, s.repairs = adminAPI{at[2], adminToken}, hangarRepairs
 	if err := s.run(ctx, "hangar", env, filepath.Join(o.bin, "hangar"), "server", "--data", dir); err != nil {
 		return "", err
 	}
@@ -204,7 +210,8 @@ func (s *side) startOne(ctx context.Context, o options, dir string, settings ...
 
 // born is the environment in which Hangar makes the key and the bucket.
 func born() []string {
-	return append(os.Environ(), "HANGAR_DEFAULT_ACCESS_KEY="+keyID, "HANGAR_DEFAULT_SECRET_KEY="+secret, "HANGAR_DEFAULT_BUCKET="+bucket)
+	return append(os.Environ(), "HANGAR_DEFAULT_ACCESS_KEY="+keyID, "HANGAR_DEFAULT_SECRET_KEY="+secret, "HANGAR_DEFAULT_BUCKET="+bucket,
+		"HANGAR_ADMIN_TOKEN="+adminToken)
 }
 
 // startCluster runs Hangar's services as processes of their own: a broker, an
@@ -217,6 +224,7 @@ func (s *side) startCluster(ctx context.Context, o options, dir string, copies i
 	}
 	var cluster struct {
 		S3        []string
+		Admin     string
 		Processes []struct {
 			Name string
 			PID  int
@@ -232,6 +240,7 @@ func (s *side) startCluster(ctx context.Context, o options, dir string, copies i
 		return err
 	}
 	s.client = load.NewClient(strings.TrimPrefix(cluster.S3[0], "http://"), region, keyID, secret, bucket)
+	s.admin, s.repairs = adminAPI{strings.TrimPrefix(cluster.Admin, "http://"), adminToken}, hangarRepairs
 	s.members = nil // not the one that only started them
 	for _, p := range cluster.Processes {
 		s.members = append(s.members, member{p.Name, p.PID})

@@ -28,13 +28,40 @@ const (
 	multipartName = "MULTIPART 100MiB"
 )
 
+// stock is a set of objects that workloads read.
+type stock struct {
+	prefix      string
+	count, size int
+}
+
+var (
+	stock4K   = stock{"get4k", 1000, 4 * kib}
+	stock32K  = stock{"get32k", 500, 32 * kib}
+	stock256K = stock{"get256k", 200, 256 * kib}
+	stock1M   = stock{"get1m", 100, mib}
+	stock10M  = stock{"get10m", 16, 10 * mib}
+)
+
+func (s stock) fill(cl *load.Client) error { return fill(s.prefix, s.count, s.size)(cl) }
+
+func (s stock) get(cl *load.Client) load.Work { return getWork(s.prefix, s.count)(cl) }
+
+// key is the object that client c reads in its i-th request.
+func (s stock) key(c, i int) string { return fmt.Sprintf("%s/%08d", s.prefix, (c*7919+i*31)%s.count) }
+
 // workloads of S3; a listing has so many keys.
 func workloads(listed int) []workload {
 	return []workload{
 		{"PUT 10MiB", 8, 400, nil, putWork(10*mib, 8), false},
-		{"GET 10MiB", 8, 2000, fill("get10m", 16, 10*mib), getWork("get10m", 16), false},
+		{"GET 10MiB", 8, 2000, stock10M.fill, stock10M.get, false},
+		{"PUT 1MiB", 16, 4000, nil, putWork(mib, 16), false},
+		{"GET 1MiB", 16, 1 << 30, stock1M.fill, stock1M.get, false},
+		{"PUT 256KiB", 16, 16_000, nil, putWork(256*kib, 16), false},
+		{"GET 256KiB", 16, 1 << 30, stock256K.fill, stock256K.get, false},
+		{"PUT 32KiB", 16, 128_000, nil, putWork(32*kib, 16), false},
+		{"GET 32KiB", 16, 1 << 30, stock32K.fill, stock32K.get, false},
 		{"PUT 4KiB", 16, 1 << 30, nil, putWork(4*kib, 16), false},
-		{"GET 4KiB", 16, 1 << 30, fill("get4k", 1000, 4*kib), getWork("get4k", 1000), false},
+		{"GET 4KiB", 16, 1 << 30, stock4K.fill, stock4K.get, false},
 		{fmt.Sprint("LIST ", listed), 4, 1 << 30, fill("list", listed, 64), listWork("list", listed), false},
 		{multipartName, 1, 20, nil, multipartWork(100*mib, 8*mib, 4), false},
 	}
@@ -107,7 +134,7 @@ func fill(prefix string, count, size int) func(*load.Client) error {
 func getWork(prefix string, count int) func(*load.Client) load.Work {
 	return func(cl *load.Client) load.Work {
 		return func(c, i int) (int64, int64, error) {
-			r, err := cl.Do("GET", fmt.Sprintf("%s/%08d", prefix, (c*7919+i*31)%count), "", nil, false)
+			r, err := cl.Do("GET", stock{prefix: prefix, count: count}.key(c, i), "", nil, false)
 			return r.Bytes, 0, err
 		}
 	}
@@ -197,10 +224,10 @@ func multipartWork(size, part, workers int) func(*load.Client) load.Work {
 // large ones.
 func mixed() workload {
 	const clients, turn = 16, 20
-	small, large := fill("get4k", 1000, 4*kib), fill("get10m", 16, 10*mib)
+	small, large := stock4K.fill, stock10M.fill
 	b := newBodies(clients, 10*mib)
 	return workload{"MIXED", clients, 1 << 30, func(cl *load.Client) error { return errors.Join(small(cl), large(cl)) }, func(cl *load.Client) load.Work {
-		readSmall, readLarge := getWork("get4k", 1000)(cl), getWork("get10m", 16)(cl)
+		readSmall, readLarge := stock4K.get(cl), stock10M.get(cl)
 		return func(c, i int) (int64, int64, error) {
 			own := func(n int) string { return fmt.Sprintf("mixed/%d/%d", c, n) }
 			switch at := i % turn; {
@@ -209,7 +236,7 @@ func mixed() workload {
 			case at < 9:
 				return readLarge(c, i)
 			case at < 15:
-				_, err := cl.Do("HEAD", fmt.Sprintf("get4k/%08d", (c*7919+i*31)%1000), "", nil, false)
+				_, err := cl.Do("HEAD", stock4K.key(c, i), "", nil, false)
 				return 0, 0, err
 			case at < 18:
 				body := b.next(c)
