@@ -1,0 +1,200 @@
+package manual
+
+import (
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// programs are all that a page can start, so that no command installs or removes anything on
+// the machine of the test.
+var programs = strings.Fields("aws cat cp curl dd duplicity env gpg gpg-agent gpgconf grep head mkdir mv openssl python3 restic rm sed setpriv sleep tail tar gzip")
+
+var (
+	codeBlock = regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```")
+	// looksTyped recognizes commands in a block that does not name its language.
+	looksTyped = regexp.MustCompile(`\A(\w+=("[^"]*"|\S*) )*(hangar|aws|mc|curl|make|meta|blocks)( [a-z-]|\n)`)
+	pageRecipe = regexp.MustCompile(`(?m)^page:(\S+)\(\)`)
+)
+
+// commands returns the shell commands of a page, in order.
+func commands(page string) []string {
+	var all []string
+	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
+		indent, language, text := block[1], block[2], block[3]
+		transcript := (language == "" || language == "console") && strings.Contains("\n"+text, "\n"+indent+"$ ")
+		if !transcript && language != "sh" && language != "bash" && (language != "" || !looksTyped.MatchString(text)) {
+			continue
+		}
+		command := ""
+		for line := range strings.Lines(text) {
+			line = strings.TrimPrefix(line, indent)
+			if command == "" {
+				typed, prompt := strings.CutPrefix(line, "$ ")
+				if transcript && !prompt || strings.HasPrefix(line, "#") || line == "\n" {
+					continue
+				}
+				line = typed
+			}
+			if command += line; complete(command) {
+				all, command = append(all, strings.TrimSuffix(command, "\n")), ""
+			}
+		}
+		if command != "" { // the shell will say what is wrong
+			all = append(all, command)
+		}
+	}
+	return all
+}
+
+// complete says whether a shell would run a command, and not ask for another line.
+func complete(command string) bool {
+	if strings.HasSuffix(command, "\\\n") {
+		return false
+	}
+	complaint, err := exec.Command("bash", "-nc", command).CombinedOutput()
+	return err == nil && len(complaint) == 0
+}
+
+// pages returns the commands of each page that has any, by the page's path without .md.
+func pages(t *testing.T) map[string][]string {
+	t.Helper()
+	root, all := os.DirFS(harness.Root(t)), map[string][]string{}
+	read := func(path string, _ fs.DirEntry, err error) error {
+		// TestExamplesParse checks the examples of cli.md, where the command line generates them.
+		if err != nil || !strings.HasSuffix(path, ".md") || path == "docs/cli.md" {
+			return err
+		}
+		text, err := fs.ReadFile(root, path)
+		if found := commands(string(text)); len(found) > 0 {
+			all[strings.TrimSuffix(strings.TrimPrefix(path, "docs/"), ".md")] = found
+		}
+		return err
+	}
+	for _, top := range []string{"README.md", "docs"} {
+		if err := fs.WalkDir(root, top, read); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return all
+}
+
+// TestManual does what people do who copy commands from the manual. With -v it lists the
+// commands that were left out, each with the reason.
+func TestManual(t *testing.T) {
+	recipes, err := os.ReadFile("testdata/pages.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, listed := pages(t), map[string]bool{}
+	for _, recipe := range pageRecipe.FindAllStringSubmatch(string(recipes), -1) {
+		if listed[recipe[1]] = true; all[recipe[1]] == nil {
+			t.Errorf("testdata/pages.sh lists %s, which has no commands", recipe[1])
+		}
+	}
+	for page, typed := range all {
+		t.Run(page, func(t *testing.T) {
+			if !listed[page] {
+				t.Fatalf("the page has commands: add page:%s() to testdata/pages.sh", page)
+			}
+			t.Parallel()
+			if out, ok := read(t, "page:"+page, typed); !ok {
+				t.Errorf("a command failed:\n%s", out[max(0, len(out)-6000):])
+			}
+		})
+	}
+}
+
+// TestManualBites makes sure that TestManual can fail.
+func TestManualBites(t *testing.T) {
+	for name, c := range map[string]struct {
+		recipe, command string
+		ok              bool
+	}{
+		"a right command":            {":", "hangar plan 4 4 8", true},
+		"an unknown flag":            {":", "hangar plan --no-such-flag", false},
+		"a failure within a pipe":    {":", "hangar plan --no-such-flag | cat", false},
+		"a program that installs":    {":", "apt --version", false},
+		"a placeholder":              {":", "echo GK…", false},
+		"an exception without a use": {"leave gone 'a reason'", "hangar plan 4 4 8", false},
+	} {
+		if out, ok := read(t, c.recipe, []string{c.command}); ok != c.ok {
+			t.Errorf("%s: passes: %t\n%s", name, ok, out)
+		}
+	}
+	got := commands("```sh\n# no command\na \\\n  b\ncat <<E\nx\nE\n```\n```console\n$ c '\n'\noutput\n```\n```\nA=b hangar server\n```\n```\noutput\n```\n")
+	if want := []string{"a \\\n  b", "cat <<E\nx\nE", "c '\n'", "A=b hangar server"}; !slices.Equal(got, want) {
+		t.Errorf("commands are %q, want %q", got, want)
+	}
+}
+
+// read has reader.sh follow a recipe through commands, and returns the output.
+func read(t *testing.T, recipe string, typed []string) (out string, ok bool) {
+	t.Helper()
+	// Requests for other hosts end here, and so do commands that do not say where S3 is.
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("a command would have left this machine: %s %s%s", r.Method, r.Host, r.URL.Path)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer elsewhere.Close()
+	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer webhook.Close()
+	addresses := make([]string, 150)
+	for i := range addresses {
+		addresses[i] = harness.FreeAddr(t)
+	}
+	home := t.TempDir()
+	cmd := exec.Command("bash", append([]string{"testdata/reader.sh", recipe}, typed...)...)
+	cmd.Env = append(harness.ClientEnv(home, elsewhere.URL), "PATH="+path(t), "LANG=C.UTF-8", "TMPDIR="+t.TempDir(),
+		"http_proxy="+elsewhere.URL, "https_proxy="+elsewhere.URL, "no_proxy=127.0.0.1,localhost",
+		"CHECKOUT="+harness.Root(t), "ADDRESSES="+strings.Join(addresses, " "), "WEBHOOK="+webhook.URL,
+		"HANGAR_ADMIN_TOKEN="+harness.AdminToken, "LONG="+os.Getenv("HANGAR_LONG"))
+	p, err := harness.Launch(cmd, (*exec.Cmd).Start)
+	if err != nil {
+		t.Fatal(err)
+	}
+	status, err := p.Wait(10 * time.Minute)
+	if err != nil {
+		_ = cmd.Process.Kill() // the servers end with their shell
+		return fmt.Sprintln(p.Output(), err), false
+	}
+	for line := range strings.Lines(p.Output()) {
+		if note, found := strings.CutPrefix(line, "reader: "); found {
+			t.Log(strings.TrimSpace(note))
+		}
+	}
+	return p.Output(), status == 0
+}
+
+// path returns a folder with Hangar and the programs that pages may start.
+func path(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	found := []string{harness.Bin(t, "hangar"), harness.Bin(t, "meta"), harness.Bin(t, "blocks")}
+	for _, name := range programs {
+		// The distribution's programs come first: shims of version managers need the whole path.
+		for _, candidate := range []string{"/usr/bin/" + name, name} {
+			if program, err := exec.LookPath(candidate); err == nil {
+				found = append(found, program)
+				break
+			}
+		}
+	}
+	for _, program := range found {
+		if err := os.Symlink(program, filepath.Join(dir, filepath.Base(program))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}

@@ -1,0 +1,399 @@
+# A recipe for each page of the manual that has commands: what the reader has before, what the
+# reader fills in, and which commands cannot run in a test. reader.sh explains the words.
+
+containers='needs Docker: make compose-test'
+kubernetes='needs Kubernetes and a registry; make kubernetes-test runs the pods of the chart'
+packages='changes the system: make packages-test'
+
+page:README() {
+	leave 'make run' 'builds, and starts hangar server on fixed ports'
+	leave 'make test' 'runs this test'
+	leave 'make build' 'has made the programs of this test'
+	leave 'make up' "$containers"
+	leave 'make images' "$kubernetes"
+	leave helm "$kubernetes"
+	fill bin/hangar hangar
+	before 'hangar dev'
+	machine dev
+}
+
+page:access() {
+	start photos media
+	echo 'a cat' >cat.jpg
+	echo '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}' >less.json
+}
+
+page:admin-api() { start; }
+
+page:clients() {
+	leave s3fs 'needs FUSE'
+	start backups archive
+	fill GK… "$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	mkdir photos ~/photos ~/documents
+	echo 'a cat' >photos/cat.jpg
+	cp photos/cat.jpg ~/photos
+	echo 'a letter' >~/documents/letter
+	export PASSPHRASE=$RESTIC_PASSWORD # duplicity would ask
+	after 'duplicity restore'
+	grep -q 'a letter' restored/letter
+	gpgconf --kill gpg-agent
+}
+
+page:consistency() {
+	leave 'pip install' 'make clients has installed boto3'
+	start photos
+	fill bench/ "$CHECKOUT/bench/"
+	long 'fifty writers in Python' || true
+}
+
+page:console() { start; }
+
+page:encryption() {
+	echo 'Dear diary' >diary.txt
+	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
+	export HANGAR_BEHIND_TLS=true
+	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
+	NEW=$(openssl rand -hex 16)
+}
+
+page:events() {
+	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
+	fill https://example.org "$WEBHOOK"
+}
+
+page:k2v() {
+	start my-bucket
+	fill GK… "$AWS_ACCESS_KEY_ID"
+	fill SECRET=… "SECRET=$AWS_SECRET_ACCESS_KEY"
+	after 'k2v -i'
+	fill AAZTmJEEUMQAAAAAAAAAAQAGU5iRBFDF "$(sed -n 's/^X-Garage-Causality-Token: \(.*\)\r/\1/p' ~/printed)"
+	after 'both had seen'
+	prints '["c2Vjb25k","dGhpcmQ="]'
+	after poll_range
+	fill M1 "$(json 'j["seenMarker"]' <~/printed)"
+	k2v -X PUT --data-binary fourth "$K/mailboxes?sort_key=INBOX" # ends the poll
+}
+
+page:k2v-client() {
+	leave 'git config' 'compiles: tests/install'
+	leave 'go get' 'compiles: tests/install'
+	leave --follow 'ends only by Ctrl-C: TestK2VCommandFollows'
+	start mail other
+	confirm '--prefix old/'
+}
+
+page:planner() { start; }
+
+page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
+
+page:sites() {
+	start
+	mkdir public
+	echo Home >public/index.html
+	echo Nothing >public/404.html
+	after curl
+	prints Home
+}
+
+page:sizing() { :; }
+
+page:versions() {
+	start photos backups
+	after '--versioning on'
+	s3 PUT photos/2026/cat.jpg 'a cat'
+	s3 DELETE photos/2026/cat.jpg
+	after 'object restore'
+	holds photos/2026/cat.jpg 'a cat'
+}
+
+page:operations/background() {
+	leave 'make bench' 'measures for minutes'
+	start
+	fill 8f3a "$(node blocks)"
+}
+
+page:operations/backup() {
+	machine other
+	start my-backups
+	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
+	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	machine home
+	start photos
+	s3 PUT photos/a.jpg 'a cat'
+	s3 PUT photos/holidays/b.jpg 'a beach'
+	after s3://my-backups
+	machine new
+	hangar server --data "$data"
+	fill GK0123456789abcdef01234567 "$(hangar --json key list | json 'j[0]["id"]')"
+	confirm 'key delete'
+	after 'key delete'
+	hangar key env default | grep -q "$AWS_ACCESS_KEY_ID"
+	holds photos/a.jpg 'a cat'
+	s3 DELETE photos/holidays/b.jpg
+	fill '--as-of 2d' '--as-of 2099-01-31' # the backup is new
+	fill 2027-01-31 2099-01-31
+	after holidays/
+	holds photos/holidays/b.jpg 'a beach'
+}
+
+page:operations/compose() { leave_all "$containers"; }
+
+page:operations/disks() {
+	leave hdparm 'needs a disk that spins'
+	leave inotifywait 'ends only by Ctrl-C'
+	start
+}
+
+page:operations/geo() {
+	HANGAR_ZONE=attic start photos
+}
+
+page:operations/homes() {
+	long 'machines join and leave, which takes minutes' || return 0
+	confirm 'machine remove attic'
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	after invite
+	fill hangar1-2uV44A… "$(invitation <~/printed) --zone attic"
+	machine attic
+	after 'hangar join'
+	machine home
+	join home office "$(hangar invite | invitation)"
+	confirm 'apply --wait'
+	after 'apply --wait'
+	holds photos/cat.jpg 'a cat'
+
+	homes first attic
+	fill LINE "$(hangar invite | invitation) --zone small"
+	machine witness
+	after --witness
+	machine first
+	fill home.example.org:3901 "$HANGAR_CLUSTER_ADDR"
+	after --address
+	holds photos/cat.jpg 'a cat'
+
+	homes four attic office cellar
+	after 'machine remove attic'
+
+	homes second attic office
+	after '--copies 2'
+	after 'machine remove attic'
+
+	homes third attic office cellar
+	stop third-attic KILL
+	after --lost
+
+	homes fourth attic office
+	stop fourth-attic KILL
+	after 'hangar invite'
+	join fourth cellar "$(invitation <~/printed)"
+	after 'apply --wait'
+	holds photos/cat.jpg 'a cat'
+
+	machine fifth-attic
+	HANGAR_ZONE=attic start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	line=$(hangar invite | invitation)
+	machine fifth
+	hangar join "$line" --data "$data" --zone home
+	hangar layout config --copies 2
+	hangar layout apply --yes --wait
+	stop fifth-attic KILL
+	stop
+	confirm 'restore --force'
+	after --lost
+	holds photos/cat.jpg 'a cat'
+}
+
+page:operations/import() {
+	leave 'minio server' 'is the command of MinIO that the reader had'
+	machine old
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	old=http://$HANGAR_S3_ADDR
+	fill minioadmin "$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	machine home
+	hangar server --data "$data"
+	fill http://old:9000 "$old --s3 http://$HANGAR_S3_ADDR" # which is not at the usual port
+	hangar key create phone
+}
+
+page:operations/install() {
+	leave_all "$packages" 'sudo hangar' 'aws '
+	leave docker "$containers"
+	hangar server --data "$data"
+	echo 'a cat' >cat.jpg
+}
+
+page:operations/kubernetes() { leave_all "$kubernetes" 'hangar init secrets'; }
+
+page:operations/layout() {
+	long 'a cluster changes its layout four times' || return 0
+	meta() { storage_node meta; }
+	blocks() { storage_node blocks; }
+	confirm 'layout apply'
+	cluster --meta 3 --blocks 3 --replication-factor 1
+	s3 PUT photos/cat.jpg 'a cat'
+	fill nats://10.0.0.1:4222 "$(json 'j["nats"]' <"$data/cluster.json")"
+	fill :3906 "$HANGAR_CLUSTER_ADDR"
+	after 'blocks'
+	fill META "$(await unassigned meta)"
+	new=$(await unassigned blocks)
+	fill BLOCKS "$new"
+	after '--partitions'
+	after 'layout apply'
+	hangar layout watch
+	before skip-dead-nodes
+	stop blocks KILL
+	hangar layout assign "$new" --zone attic --capacity 1T --witness=false
+	hangar layout config --copies 3
+	hangar layout apply --yes
+	confirm skip-dead-nodes
+	await down "$new"
+	after skip-dead-nodes
+	hangar layout watch
+	hangar layout assign "$new" --zone attic --capacity 100T # waits for the dead node again
+	hangar layout apply --yes
+	after history
+	holds photos/cat.jpg 'a cat'
+}
+
+page:operations/minio-disks() { leave_all 'needs drives that MinIO wrote: TestImportDrives'; }
+
+page:operations/recovery() {
+	leave 'make restore-control' "$containers"
+	leave 'control restore --nats' 'needs separate NATS servers that lost their data: tests/drills'
+	leave 'echo restored' 'needs a cluster whose nodes all went back in time: tests/drills'
+	leave chown 'needs the user of the package'
+	start photos
+	s3 PUT photos/holidays/cat.jpg 'a cat'
+	hangar backup ~/mnt/usb/hangar --new
+	stop
+	machine new
+	hangar server --data "$data"
+	after 'hangar restore'
+	holds photos/holidays/cat.jpg 'a cat'
+
+	# Most copies are gone for good.
+	machine burnt
+	cluster --meta 3 --blocks 3
+	s3 PUT photos/dog.jpg 'a dog'
+	kill -KILL $(json "*[p['pid'] for p in j['processes'] if p['name'] in ('meta-2', 'meta-3', 'blocks-2', 'blocks-3')]" <"$data/cluster.json")
+	confirm 'layout rescue'
+	mv ~/mnt/usb ~/mnt/first
+	after 'hangar backup'
+	stop
+	machine there
+	hangar server --data "$data"
+	after 'hangar restore'
+	holds photos/dog.jpg 'a dog'
+	stop
+	mv ~/mnt/usb ~/mnt/second
+	mv ~/mnt/first ~/mnt/usb
+
+	machine new
+	fill '--as-of 2d' '--as-of 2099-01-31' # the backup is new
+	before 'mv /var/lib/hangar/meta'
+	fill NODE "$(node meta)"
+	stop
+	after 'hangar restore'
+	holds photos/holidays/cat.jpg 'a cat'
+	stop
+	rm -r "$data/nats"
+	confirm 'hangar control restore'
+
+	machine cluster
+	hangar server --data "$data"
+	fill http://10.0.0.1:3903 "$HANGAR_ADMIN_ENDPOINT"
+	fill TOKEN "$HANGAR_ADMIN_TOKEN"
+	machine new
+	after /mnt/usb/move
+	snapshot
+	before 'meta restore --from'
+	stop
+	mv "$data/meta" "$data/meta.damaged"
+	fill SNAPSHOT "$(echo "$data"/meta.damaged/snapshots/2*)"
+	fill DIR "$data/meta"
+	after 'meta restore --from'
+	start
+	holds photos/holidays/cat.jpg 'a cat'
+	before 'layout remove'
+	stop
+
+	machine away
+	cluster --meta 2 --blocks 1 --replication-factor 1
+	fill NODE "$(node meta)"
+	confirm 'layout apply'
+}
+
+page:operations/snapshots() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	snapshot
+	stop
+	mv "$data/meta" "$data/meta.old"
+	mkdir ~/backup
+	cp -a "$data"/meta.old/snapshots/2* ~/backup/20260102T150405.000Z
+	after 'hangar server'
+	holds photos/cat.jpg 'a cat'
+}
+
+page:operations/troubleshooting() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	LINK=$(aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 presign s3://photos/cat.jpg)
+}
+
+page:operations/upgrade() {
+	# The service and its package are this test's server; tests/upgrade has the old versions.
+	systemctl() { stop; }
+	apt() { start; }
+	start photos
+	before 'backup /mnt'
+	s3 PUT photos/cat.jpg 'a cat'
+	after 'restore /mnt'
+	holds photos/cat.jpg 'a cat'
+}
+
+# homes NAME ZONE...: the reader is at a new machine, which a machine in each zone has joined.
+# Three or more machines keep three copies.
+homes() {
+	local zone
+	for zone in "${!servers[@]}"; do stop "$zone" KILL; done
+	machine "$1"
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	for zone in "${@:2}"; do join "$1" "$zone" "$(hangar invite | invitation)"; done
+	(($# > 2)) || return 0
+	hangar layout config --copies 3
+	hangar layout apply --yes --wait
+}
+
+# join NAME ZONE LINE: a machine in ZONE joins the machine NAME.
+join() {
+	machine "$1-$2"
+	hangar join "$3" --data "$data" --zone "$2"
+	machine "$1"
+}
+
+invitation() { grep -o 'hangar1-[^ ]*'; }
+
+# storage_node SERVICE: starts a node with only the variables that the page sets.
+storage_node() {
+	background "$1" env -i PATH="$PATH" HOME="$HOME" HANGAR_NATS_URL="$HANGAR_NATS_URL" HANGAR_DATA_DIR="$HANGAR_DATA_DIR" \
+		HANGAR_ZONE="$HANGAR_ZONE" HANGAR_OPS_ADDR="$HANGAR_OPS_ADDR" "$1"
+}
+
+unassigned() { hangar --json status | json "*[n['id'] for n in j['nodes'] if n['service'] == '$1' and not n['role']]" | grep .; }
+
+down() { [ "$(hangar --json status | json "[n['isUp'] for n in j['nodes'] if n['id'] == '$1']")" = '[False]' ]; }
+
+# node SERVICE: the id of a storage node.
+node() { hangar --json status | json "[n['id'] for n in j['nodes'] if n['service'] == '$1'][0]"; }
+
+snapshot() {
+	curl -sS -X POST -H "Authorization: Bearer $HANGAR_ADMIN_TOKEN" "$HANGAR_ADMIN_ENDPOINT/v2/CreateMetadataSnapshot?node=$(node meta)"
+}
