@@ -79,6 +79,8 @@ def hangar(program, folder):
         server = subprocess.Popen([program, "server", "--data", data], env=env | settings, stdout=out, stderr=out)
     try:
         await_health(server, admin, log)
+        for name in "testkey-1", "testkey-2":  # the suite's keys for SSE-KMS
+            command("seal", "key", "create", name)
         host, port = s3.split(":")
         # Hangar's lifecycle has no shortened days, so the suite need not wait long for them.
         config = f"[DEFAULT]\nhost = {host}\nport = {port}\nis_secure = False\napi_name = hangar\nlc_debug_interval = 1\n"

@@ -50,11 +50,18 @@ page:consistency() {
 page:console() { start; }
 
 page:encryption() {
+	leave VAULT 'needs Vault or OpenBao'
+	leave 'vault ' 'needs Vault or OpenBao'
+	leave 'mc encrypt' 'needs mc'
 	echo 'Dear diary' >diary.txt
+	echo 'alice,1' >pay.csv
 	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
 	export HANGAR_BEHIND_TLS=true
 	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
 	NEW=$(openssl rand -hex 16)
+	after 'seal status'
+	buckets office
+	stop
 }
 
 page:events() {
@@ -84,6 +91,20 @@ page:k2v-client() {
 }
 
 page:planner() { start; }
+
+page:replication() {
+	machine other
+	start photos
+	fill https://s3.example.org "http://$HANGAR_S3_ADDR"
+	fill ID=… "ID=$AWS_ACCESS_KEY_ID"
+	fill KEY=… "KEY=$AWS_SECRET_ACCESS_KEY"
+	machine home
+	start photos
+	s3 PUT photos/cat.jpg 'a cat'
+	after 'replicate add'
+	machine other
+	await s3 GET photos/cat.jpg
+}
 
 page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
 
@@ -129,7 +150,7 @@ page:operations/backup() {
 	fill GK0123456789abcdef01234567 "$(hangar --json key list | json 'j[0]["id"]')"
 	confirm 'key delete'
 	after 'key delete'
-	hangar key env default | grep -q "$AWS_ACCESS_KEY_ID"
+	hangar key env default | grep "$AWS_ACCESS_KEY_ID"
 	holds photos/a.jpg 'a cat'
 	s3 DELETE photos/holidays/b.jpg
 	fill '--as-of 2d' '--as-of 2099-01-31' # the backup is new
