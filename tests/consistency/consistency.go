@@ -36,6 +36,8 @@ type Run struct {
 	Load Load
 	// Versioned says that the bucket keeps versions.
 	Versioned bool
+	// Listener, unless nil, is to hear of each write: it is that of the cluster's Shape.
+	Listener *workload.Listener
 	// Evidence is where findings are kept. Say gets progress.
 	Evidence string
 	Say      func(format string, args ...any)
@@ -74,10 +76,8 @@ const checkLimit = 20 * time.Second
 
 // Do runs the workloads through the plan and checks what they were told.
 func (r Run) Do(ctx context.Context) (Report, error) {
-	if r.Versioned {
-		if err := r.switchOnVersions(ctx); err != nil {
-			return Report{}, err
-		}
+	if err := r.setUpBucket(ctx); err != nil {
+		return Report{}, err
 	}
 	registers, sets, objects, items := check.NewHistory(), check.NewHistory(), check.NewHistory(), check.NewHistory()
 	var gateways, k2v []*workload.Client
@@ -137,15 +137,27 @@ func (r Run) Do(ctx context.Context) (Report, error) {
 	if n := reg.Finish(ctx); n > 0 {
 		r.Say("%d versions were asked for in the end", n)
 	}
-	return r.report([]part{{"registers", registers}, {"listings", sets}, {"objects", objects}, {"items", items}}, windows, trouble)
+	rep, err := r.report([]part{{"registers", registers}, {"listings", sets}, {"objects", objects}, {"items", items}}, windows, trouble)
+	if err == nil && r.Listener != nil {
+		r.checkEvents(ctx, &rep, registers.Ops(), sets.Ops())
+	}
+	return rep, err
 }
 
-// switchOnVersions has the bucket keep versions.
-func (r Run) switchOnVersions(ctx context.Context) error {
+// setUpBucket has the bucket keep versions and send events, if the run is to have these.
+func (r Run) setUpBucket(ctx context.Context) (err error) {
 	for _, m := range r.Cluster.Members() {
-		if m.Service == fleet.Gateway {
-			return workload.NewClient(m.API, r.Cluster.Client(m.Zone)).KeepVersions(ctx)
+		if m.Service != fleet.Gateway {
+			continue
 		}
+		c := workload.NewClient(m.API, r.Cluster.Client(m.Zone))
+		if r.Versioned {
+			err = c.KeepVersions(ctx)
+		}
+		if err == nil && r.Listener != nil {
+			err = c.Notify(ctx)
+		}
+		return err
 	}
 	return errors.New("there is no gateway")
 }

@@ -11,6 +11,7 @@ import (
 
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
+	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
@@ -56,7 +57,7 @@ func bin(t *testing.T) string { return filepath.Dir(harness.Bin(t, "hangar")) }
 // run plays the plan of a seed on a fresh cluster.
 func run(t *testing.T, seed uint64, length time.Duration, relayout bool) {
 	t.Helper()
-	shape := Shape{Meta: 3, Blocks: 3, Gateways: 3, Bin: bin(t), Hosts: true, Small: os.Geteuid() == 0}
+	shape := Shape{Meta: 3, Blocks: 3, Gateways: 3, Bin: bin(t), Hosts: true, Small: os.Geteuid() == 0, Listener: new(workload.Listener)}
 	if why := netns.Possible(); why != nil && os.Getenv(netns.Require) == "" {
 		t.Logf("no test hosts, so nobody is cut off: %v", why)
 		shape.Hosts = false
@@ -66,7 +67,7 @@ func run(t *testing.T, seed uint64, length time.Duration, relayout bool) {
 		t.Fatal(err)
 	}
 	r := Run{Cluster: c, Plan: plan.New(seed, length, nemesis.Kinds(c, relayout)), Load: Usual, Evidence: evidence(t, seed), Say: t.Logf}
-	r.Versioned = seed%2 == 1
+	r.Versioned, r.Listener = seed%2 == 1, shape.Listener
 	ctx, cancel := context.WithTimeout(t.Context(), length+5*time.Minute)
 	defer cancel()
 	rep, err := r.Do(ctx)

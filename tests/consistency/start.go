@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness/fleet"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
@@ -24,6 +25,8 @@ type Shape struct {
 	Bin string
 	// Env is added to the environment of every process of a service.
 	Env map[string][]string
+	// Listener, unless nil, is a target of events that the admin process knows.
+	Listener *workload.Listener
 }
 
 const zones = 3
@@ -57,6 +60,13 @@ func Start(t testing.TB, s Shape) (*fleet.Fleet, error) {
 		o.Small = map[string]int{"meta-3": 384, "blocks-3": smallDisk}
 		o.Env["meta-3"] = []string{"HANGAR_META_RESERVE_MIB=64"}
 		o.Env["blocks-3"] = []string{"HANGAR_BLOCKS_RESERVE_MIB=64", "HANGAR_BLOCKS_SEGMENT_MIB=16"}
+	}
+	if s.Listener != nil {
+		setting, err := listen(ctx, t, o.Net, s.Listener)
+		if err != nil {
+			return nil, err
+		}
+		o.Env[fleet.Admin] = append([]string{setting}, o.Env[fleet.Admin]...)
 	}
 	f := fleet.New(t, o)
 	if err := f.Brokers(brokers...); err != nil {

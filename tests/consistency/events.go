@@ -1,0 +1,57 @@
+package consistency
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/tests/consistency/check"
+	"hangar.example/hangar.git/tests/consistency/workload"
+	"hangar.example/hangar.git/tests/harness/netns"
+)
+
+// toldWithin is how long a healed cluster may take to send what waits: senders pause for up to a
+// minute after failures.
+const toldWithin = 3 * time.Minute
+
+// listen serves a listener beside the admin process, and returns the setting that makes it known.
+func listen(ctx context.Context, t testing.TB, hosts *netns.Network, l *workload.Listener) (setting string, err error) {
+	s := httptest.NewUnstartedServer(l)
+	t.Cleanup(s.Close)
+	if hosts != nil {
+		var on net.Listener
+		if on, err = hosts.Host(t, workload.ListenerName, zoneName(0)).Listen(ctx, 8080); err != nil {
+			return "", err
+		}
+		_ = s.Listener.Close() // that of the machine
+		s.Listener = on
+	}
+	s.Start()
+	return fmt.Sprintf("HANGAR_EVENT_TARGETS=%s=%s#batch=20", workload.ListenerName, s.URL), nil
+}
+
+// checkEvents waits until the listener has heard of all acknowledged writes, or time is up, and
+// adds to the report what it heard wrongly or never.
+func (r Run) checkEvents(ctx context.Context, rep *Report, registers, sets []check.Op) {
+	ctx, cancel := context.WithTimeout(ctx, toldWithin)
+	defer cancel()
+	for {
+		heard := r.Listener.Heard()
+		all, missing := check.Events(registers, heard, workload.RegisterContent, false)
+		once, more := check.Events(sets, heard, func(o check.Op) string { return o.Key }, true)
+		if missing+more > 0 && ctx.Err() == nil {
+			time.Sleep(2 * time.Second) // polls another process
+			continue
+		}
+		all.Merge(once)
+		rep.Merge(all)
+		rep.Text += fmt.Sprintf("events: %d writes checked, %d violations\n", all.Checked, len(all.Violations))
+		for _, v := range all.Violations {
+			rep.Text += "VIOLATION: " + v + "\n"
+		}
+		return
+	}
+}

@@ -1,0 +1,72 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"hangar.example/hangar.git/tests/consistency/check"
+)
+
+// ListenerName is the name by which the cluster is to know a Listener.
+const ListenerName = "listener"
+
+// Listener is a webhook that remembers the events that it takes. It is safe for concurrent use.
+type Listener struct {
+	mu    sync.Mutex
+	heard map[string][]check.Event // by key; guarded by mu
+}
+
+// ServeHTTP implements http.Handler.
+func (l *Listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var message struct {
+		Records []struct {
+			S3 struct{ Object struct{ Key, ETag string } }
+		}
+	}
+	if json.NewDecoder(r.Body).Decode(&message) != nil { // the sender was killed
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.heard == nil {
+		l.heard = map[string][]check.Event{}
+	}
+	for _, record := range message.Records {
+		key, _ := url.QueryUnescape(record.S3.Object.Key) // a malformed key is a missing event
+		l.heard[key] = append(l.heard[key], check.Event{ETag: record.S3.Object.ETag})
+	}
+}
+
+// Heard returns the events so far, by key.
+func (l *Listener) Heard() map[string][]check.Event {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.heard)
+}
+
+// Notify has the Listener hear of all objects that are written and deleted.
+func (c *Client) Notify(ctx context.Context) error {
+	const document = "<NotificationConfiguration><QueueConfiguration><Queue>arn:hangar:sqs::" + ListenerName + ":webhook</Queue>" +
+		"<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event></QueueConfiguration></NotificationConfiguration>"
+	for {
+		a, err := c.do(ctx, request{method: http.MethodPut, query: "notification=", body: []byte(document)})
+		if err != nil || a.status == http.StatusOK {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("notifications cannot be switched on: %d %s", a.status, a.body)
+		case <-time.After(200 * time.Millisecond): // another process
+		}
+	}
+}
+
+// RegisterContent is what a put of Registers has sent.
+func RegisterContent(o check.Op) string { return string(contentOf(o.Value)) }
