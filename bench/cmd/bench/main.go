@@ -39,6 +39,7 @@ func main() {
 	polls := flag.Bool("polls", false, "measure polls of K2V instead")
 	cluster := flag.Bool("cluster", false, "measure separate processes beside one process instead")
 	sealed := flag.Bool("sealed", false, "measure a server that encrypts objects beside one that does not")
+	targets := flag.Bool("targets", false, "measure small writes while targets of events hear of them")
 	flag.Parse()
 	what, turn := run, 3*time.Second
 	switch {
@@ -47,6 +48,8 @@ func main() {
 	case *cluster:
 		o.servers = cmp.Or(o.servers, "^Hangar")
 		what = runPeers
+	case *targets:
+		what = runTargets
 	case *sealed:
 		what = runSealed
 	case *polls:
