@@ -103,6 +103,23 @@ func TestAuditOfChanges(t *testing.T) {
 	}
 }
 
+// TestAuditOfMinIOsAdminAPI: a call of mc admin is a change like any other.
+func TestAuditOfMinIOsAdminAPI(t *testing.T) {
+	t.Parallel()
+	addr, console := harness.FreeAddr(t), harness.FreeAddr(t)
+	s := &harness.Server{S3: "http://" + addr, Admin: "http://" + console}
+	harness.Run(t, []string{
+		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + harness.AccessKey, "MINIO_ROOT_PASSWORD=" + harness.SecretKey, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
+	}, harness.Bin(t, "hangar"), "minio", "server", t.TempDir(), "--address", addr, "--console-address", console).AwaitHealthy(s.S3 + "/minio/health/cluster")
+	const policy = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject"],"Resource":["arn:aws:s3:::photos/*"]}]}`
+	request(t, s, "PUT", "/minio/admin/v3/add-canned-policy?name=viewers", policy).want(t, "add a policy", http.StatusOK, "")
+	all := auditEntries(t, s.Admin, "--operation", "add-canned-policy")
+	if len(all) != 1 || all[0].Via != audit.ViaMinIO || all[0].Key != harness.AccessKey || all[0].Address != "127.0.0.1" ||
+		!slices.ContainsFunc(all[0].Changes, func(c audit.Change) bool { return c.Record == "policy.viewers" && c.After != nil }) {
+		t.Errorf("%+v", all)
+	}
+}
+
 // TestAuditOfRequests: in a cluster of several processes each request is recorded, with each object
 // of a batch, and a target that was down gets all entries.
 func TestAuditOfRequests(t *testing.T) {

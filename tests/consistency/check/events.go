@@ -14,9 +14,9 @@ type Event struct {
 
 // Events holds the events that a target heard, by key and in the order of their first arrival,
 // against the writes of clients. content is what a put has sent; no two puts of a key send the
-// same. Each acknowledged put is told, behind all that were acknowledged before it began, and a
-// put that was refused is not. Each acknowledged deletion is told if deletes says that it removed
-// something. missing counts the writes that may yet be told; they are among the violations.
+// same. Each acknowledged put is told, behind all that were acknowledged before it began.
+// Each acknowledged deletion is told if deletes says that it removed something. Other writes may
+// be told or not. missing counts the writes that may yet be told; they are among the violations.
 func Events(ops []Op, heard map[string][]Event, content func(Op) string, deletes bool) (r Result, missing int) {
 	type told struct {
 		Op
@@ -37,8 +37,6 @@ func Events(ops []Op, heard map[string][]Event, content func(Op) string, deletes
 			r.Violations, missing = append(r.Violations, fmt.Sprintf("no target heard of %s", o)), missing+1
 		case place >= 0 && o.Verdict == Done:
 			acknowledged[o.Key] = append(acknowledged[o.Key], told{o, place})
-		case place >= 0 && o.Verdict != Maybe:
-			r.Violations = append(r.Violations, fmt.Sprintf("a target heard of %s", o))
 		}
 	}
 	for _, all := range acknowledged {

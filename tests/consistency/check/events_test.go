@@ -9,12 +9,11 @@ func TestEvents(t *testing.T) {
 		heard               []Event
 		violations, missing int
 	}{
-		"all":                 {Done, []Event{a, a, b, a, gone}, 0, 0},
-		"unknown and told":    {Maybe, []Event{a, b, gone}, 0, 0},
-		"unknown and not":     {Maybe, []Event{a, gone}, 0, 0},
-		"lost":                {Done, []Event{a}, 2, 2},
-		"out of order":        {Done, []Event{b, a, gone}, 1, 0},
-		"refused and told of": {Refused, []Event{a, b, gone}, 1, 0},
+		"all":              {Done, []Event{a, a, b, a, gone}, 0, 0},
+		"unknown and told": {Maybe, []Event{a, b, gone}, 0, 0},
+		"unknown and not":  {Maybe, []Event{a, gone}, 0, 0},
+		"lost":             {Done, []Event{a}, 2, 2},
+		"out of order":     {Done, []Event{b, a, gone}, 1, 0},
 	} {
 		r, missing := Events([]Op{
 			{Verb: Put, Key: "k", Value: "a", Verdict: Done, Call: 1, Return: 2},

@@ -1,11 +1,14 @@
 package auditor
 
 import (
+	"context"
 	"encoding/json"
 	"log/slog"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -14,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/rows/usage"
 )
 
 func text(v any) string {
@@ -69,4 +73,40 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 	if err != nil || len(all) != 3 || all[0].Operation != "UpdateClusterLayout" || all[2].Operation != "ApplyClusterLayout" {
 		t.Errorf("%+v, %v", all, err)
 	}
+}
+
+// TestKeeper: without requests the keeper works once a day, with requests each hour, and it removes
+// entries that are too old.
+func TestKeeper(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		view := &control.View{Cluster: control.Cluster{Level: feature.Replicas}, Layout: &control.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
+		a := New(Options{
+			Rows: metatest.NewRows(), View: func() *control.View { return view }, Stored: func(object.BucketID) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		})
+		ctx, r := a.Begin(t.Context(), audit.Entry{Operation: "CreateKey"})
+		r.End(ctx, 200, "")
+		var requests, counted atomic.Int64
+		k := &Keeper{Auditor: a, Days: map[audit.Log]int{audit.Changes: 2}, Bytes: 1 << 20, Requests: requests.Load, Stored: func(context.Context) ([]usage.Line, error) {
+			counted.Add(1)
+			return []usage.Line{{StoredBytes: 7}}, nil
+		}}
+		go k.Run(t.Context())
+		after := func(d time.Duration, wantCounted int64, wantEntries int) {
+			t.Helper()
+			time.Sleep(d)
+			synctest.Wait()
+			all, _, err := audit.Changes.Read(t.Context(), a.o.Rows, audit.Filter{}, "")
+			if n := counted.Swap(0); n != wantCounted || len(all) != wantEntries || err != nil {
+				t.Errorf("buckets were counted %d times, %d entries are left, %v", n, len(all), err)
+			}
+		}
+		after(12*time.Hour, 0, 1)
+		requests.Add(1)
+		after(12*time.Hour, 1, 1)
+		after(2*day, 2, 0)
+		report, err := usage.Report(t.Context(), a.o.Rows, usage.Query{Step: usage.Day, From: time.Now().Add(-time.Hour), Until: time.Now()})
+		if err != nil || len(report) != 1 || report[0].StoredBytes != 7 {
+			t.Errorf("%+v, %v", report, err)
+		}
+	})
 }
