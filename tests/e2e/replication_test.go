@@ -3,7 +3,9 @@ package e2e
 import (
 	"crypto/md5"
 	"encoding/base64"
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,6 +39,7 @@ func TestReplication(t *testing.T) {
 		"latest":      {withVersions, withoutVersions, copiesLatest},
 		"unversioned": {withoutVersions, withVersions, keepsWhatIsOverwritten},
 		"filters":     {withVersions, withVersions, followsRulesOfOwners},
+		"care":        {withVersions, withVersions, func(t *testing.T, from, to *side) { followsHangarsOwnWork(t, from, to, here) }},
 		"many":        {withVersions, withVersions, copiesManyPages},
 		"refusals":    {withLocks, withVersions, namesWhatCannotBeCopied},
 		"wrong":       {withoutVersions, withoutVersions, refusesWrongTargets},
@@ -188,6 +191,38 @@ func followsRulesOfOwners(t *testing.T, from, to *side) {
 	from.says("No bucket is replicated", "list")
 }
 
+// followsHangarsOwnWork has a lifecycle rule and an operator change objects, which no gateway sees.
+func followsHangarsOwnWork(t *testing.T, from, to *side, s *harness.Server) {
+	from.put("before", "x")
+	from.replicate(to, "--only-new", "--deletes")
+	from.put("logs/1", "x")
+	from.put("restored", "x")
+	from.remove("restored", nil)
+	if from.awaitState("current"); to.keys() != "logs/1" {
+		t.Errorf("of what is new the target has %s", to.keys())
+	}
+	_, err := from.PutBucketLifecycleConfiguration(from.ctx, &s3.PutBucketLifecycleConfigurationInput{
+		Bucket: &from.bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{
+			Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: aws.String("logs/")},
+			Expiration: &types.LifecycleExpiration{Date: aws.Time(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))},
+		}}},
+	})
+	must(t, err)
+	env := []string{"HANGAR_ADMIN_ENDPOINT=" + s.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
+	harness.Command(t, env, harness.Bin(t, "hangar"), "object", "restore", from.bucket, "restored")
+	eventually(from.ctx, t, "the rule deletes", func() error {
+		s.AdminCall(http.MethodPost, "/v2/LaunchRepairOperation?node=*", map[string]string{"repairType": "lifecycle"}, nil)
+		if keys := from.keys(); keys != "before restored" {
+			return errors.New(keys)
+		}
+		return nil
+	})
+	from.put("wake", "x") // else a gateway looks within a quarter of a minute
+	if from.awaitState("current"); to.keys() != "restored wake" {
+		t.Errorf("the target has %s", to.keys())
+	}
+}
+
 // copiesManyPages has an object whose versions begin on one page of a listing and end on the next.
 func copiesManyPages(t *testing.T, from, to *side) {
 	var writing sync.WaitGroup
@@ -272,10 +307,20 @@ func TestReplicationBothWays(t *testing.T) {
 	if status := a.awaitState("blocked"); status.Waiting != 8 {
 		t.Errorf("cut off: %+v", status)
 	}
-	for i, s := range servers {
+	env := []string{"HANGAR_ADMIN_ENDPOINT=" + a.admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
+	for _, s := range servers {
 		s.Kill()
 		s.Restart()
-		wires[i].join()
+	}
+	eventually(a.ctx, t, "status and metrics tell of the cut", func() error {
+		out, _ := harness.TryCommand(t, env, harness.Bin(t, "hangar"), "status")
+		if !strings.Contains(out, "bucket photos is not replicated") || metric(t, servers[0], "hangar_replication_waiting_changes") != 8 {
+			return errors.New(out)
+		}
+		return nil
+	})
+	for _, w := range wires {
+		w.join()
 	}
 	agree("after the cut")
 	all := a.inventory(true)

@@ -1,9 +1,13 @@
 package e2e
 
 import (
+	"encoding/pem"
 	"fmt"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -50,7 +54,18 @@ func refusesWrongTargets(t *testing.T, from, to *side) {
 	if followed.Load() {
 		t.Error("a redirect was followed")
 	}
-	from.replicate(to)
+	private := httptest.NewUnstartedServer(newWire(t, to.endpoint()).Config.Handler)
+	private.Config.ErrorLog = log.New(io.Discard, "", 0)
+	private.StartTLS()
+	defer private.Close()
+	if out, err := from.try(key, "add", private.URL+"/"+to.bucket); err == nil || !strings.Contains(out, "certificate") {
+		t.Errorf("a target with an unknown certificate: %s", out)
+	}
+	authority := filepath.Join(t.TempDir(), "ca.pem")
+	writeFile(t, authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: private.Certificate().Raw}))
+	from.put("by-tls", "x")
+	from.replicateOver(&wire{Server: private}, to, "--target-ca", authority)
+	from.agree(to, false, "by TLS")
 	if out, err := to.try(from.key(), "add", from.endpoint()+"/"+from.bucket); err == nil || !strings.Contains(out, "loses writes") {
 		t.Errorf("both ways without versions: %s", out)
 	}

@@ -84,6 +84,8 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 	case o.DeleteMarker:
 		j.sent = ""
 		return j.wrote(j.target.Delete(ctx, j.key, ""))
+	case o.Metadata.Encrypted():
+		return errClientKey
 	case j.sent == markOf(&o.Info):
 		return nil
 	}
@@ -180,6 +182,9 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 	rule := j.ruleFor(&o.Info, j.news(o.VersionID))
 	if rule == nil || j.sent == markOf(&o.Info) {
 		return nil
+	}
+	if o.Metadata.Encrypted() {
+		return errClientKey
 	}
 	there, err := j.target.Head(ctx, j.key, "")
 	if err != nil {

@@ -28,6 +28,9 @@ func (j *job) replica(ctx context.Context, c replication.Change) error {
 	if rule == nil {
 		return nil
 	}
+	if o.Metadata.Encrypted() {
+		return errClientKey
+	}
 	there, err := j.target.Head(ctx, j.key, o.VersionID)
 	switch {
 	case err != nil:

@@ -25,6 +25,9 @@ type shift struct {
 	// mode is set before any job begins.
 	mode replication.Mode
 
+	// saving keeps an older state from being written over a newer one.
+	saving sync.Mutex
+
 	greeting sync.Mutex
 	greeted  time.Time // guarded by greeting
 
@@ -69,6 +72,10 @@ func (s *shift) note(change func(*replication.State)) {
 
 // save writes the state if this process holds the lease, or nobody has written since beat.
 func (s *shift) save(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, s.times.lease/2)
+	defer cancel()
+	s.saving.Lock()
+	defer s.saving.Unlock()
 	var state replication.State
 	s.note(func(now *replication.State) {
 		state = *now
@@ -77,8 +84,6 @@ func (s *shift) save(ctx context.Context) error {
 			state.Comparing = new(*now.Comparing)
 		}
 	})
-	ctx, cancel := context.WithTimeout(ctx, s.times.lease/2)
-	defer cancel()
 	return s.route.Save(ctx, state, func(stored *replication.State) bool { return stored.Holder == s.r.holder || stored.Beat == s.beat })
 }
 

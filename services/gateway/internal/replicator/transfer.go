@@ -25,9 +25,6 @@ var (
 
 // send copies the content of a version. The target checks each request by its MD5.
 func (j *job) send(ctx context.Context, o *objects.Original, d *remote.Object) (err error) {
-	if o.Metadata.Encrypted() {
-		return errClientKey
-	}
 	if o.Size > smallBytes {
 		select {
 		case j.large <- struct{}{}:
