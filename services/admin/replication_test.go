@@ -8,16 +8,26 @@ import (
 	"testing"
 )
 
-// walkReplication sets up targets at a store that has no versions, and refuses every write.
-func walkReplication(t *testing.T, do doing) {
+// otherStore returns the URL of a store that has no versions, and refuses every write.
+func otherStore(t *testing.T) string {
 	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(map[string]int{http.MethodGet: http.StatusNotImplemented, http.MethodPut: http.StatusBadRequest}[r.Method])
 	}))
-	defer store.Close()
+	t.Cleanup(store.Close)
+	return store.URL
+}
+
+// giveTarget sets up the target that rules name arn:aws:s3:::copy.
+func giveTarget(t *testing.T, do doing, bucket string) {
+	do(200, "SetReplicationTarget", "?bucketId="+bucket, m{"url": otherStore(t) + "/copy", "accessKeyId": "id", "secretAccessKey": "secret"})
+}
+
+func walkReplication(t *testing.T, do doing) {
+	store := otherStore(t)
 	const secret = "secret-of-the-other-store"
 	of := "?bucketId=" + do(200, "CreateBucket", "", m{"globalAlias": "replicated"}).json["id"].(string)
 	target := func(bucket string, more m) m {
-		more["url"], more["accessKeyId"], more["secretAccessKey"] = store.URL+"/"+bucket, "id", secret
+		more["url"], more["accessKeyId"], more["secretAccessKey"] = store+"/"+bucket, "id", secret
 		return more
 	}
 	set := do(200, "SetReplicationTarget", of, target("copy", m{"name": "parents"}))
@@ -25,7 +35,7 @@ func walkReplication(t *testing.T, do doing) {
 	do(200, "SetReplicationTarget", of, m{"name": "parents", "rule": m{"prefix": "a/"}, "limit": m{"send": m{"bitsPerSecond": 1_000_000}}})
 	do(200, "CompareReplicationTarget", of, m{"name": "parents"})
 	for _, wrong := range []m{
-		{}, {"url": store.URL + "/other"}, target("other", m{"name": "parents"}), target("copy", m{"name": "second"}), target("a/b", m{}),
+		{}, {"url": store + "/other"}, target("other", m{"name": "parents"}), target("copy", m{"name": "second"}), target("a/b", m{}),
 		target("other", m{"name": "a b"}), target("other", m{"authority": "no certificate"}), target("other", m{"region": "a\nb"}),
 		{"name": "parents", "limit": m{"send": m{"bitsPerSecond": 0}}}, {"name": "parents", "rule": m{"storageClass": "a\nb"}},
 	} {

@@ -314,7 +314,7 @@ func TestReplicationBothWays(t *testing.T) {
 	}
 	eventually(a.ctx, t, "status and metrics tell of the cut", func() error {
 		out, _ := harness.TryCommand(t, env, harness.Bin(t, "hangar"), "status")
-		if !strings.Contains(out, "bucket photos is not replicated") || metric(t, servers[0], "hangar_replication_waiting_changes") != 8 {
+		if !strings.Contains(out, "bucket photos is not replicated") || metric(t, servers[0], `hangar_replication_waiting_changes\{target="127.0.0.1"\}`) != 8 {
 			return errors.New(out)
 		}
 		return nil

@@ -93,6 +93,6 @@ func replicatesByMC(t *testing.T, from, to *side, home string) {
 	from.agree(to, true, "in both directions")
 	from.await("known to replicate back", func(s targetStatus) bool { return s.Mutual })
 
-	mc("removed", "replicate rm "+ours+" --id all")
-	from.says("No bucket is replicated", "list")
+	mc("removed", "replicate rm "+ours+" --all --force")
+	from.says("No rule of the bucket names the target", "status")
 }

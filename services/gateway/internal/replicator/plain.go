@@ -2,6 +2,8 @@ package replicator
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -35,6 +37,22 @@ func markOf(o *objects.Info) string {
 	}
 	return record.NullVersion + "-" + strconv.FormatInt(o.Modified.UnixMilli(), 10) + "-" + o.Version.String()
 }
+
+// madeAt is when the original with a mark was made; the zero time if the mark does not say.
+func madeAt(mark string) time.Time {
+	var millis int64
+	if _, err := fmt.Sscanf(mark, record.NullVersion+"-%d-", &millis); err == nil {
+		return time.UnixMilli(millis)
+	}
+	if name, ok := record.ParseVersionName(mark); ok && name.Serial != 0 {
+		return time.UnixMicro(int64(name.Serial))
+	}
+	return time.Time{}
+}
+
+// errNewerCopy keeps a comparison from destroying what a bucket has lost, as a bucket has that was
+// restored from an old backup. Only a write of a client replaces such a copy.
+var errNewerCopy = errors.New("the target has the copy of a newer version than this bucket has: fetch that copy, or delete it there")
 
 // run sends the versions in their order if the target keeps versions, and then sees to it that the
 // current object is the right one.
@@ -189,6 +207,9 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 	there, err := j.target.Head(ctx, j.key, "")
 	if err != nil {
 		return err
+	}
+	if there != nil && j.mode == replication.Latest && !j.fed && madeAt(there.Metadata[markName]).After(madeAt(markOf(&o.Info))) {
+		return errNewerCopy
 	}
 	if there == nil || there.Size != o.Size {
 		return j.put(ctx, o, rule.StorageClass)

@@ -226,6 +226,20 @@ func TestBucketsAreComparedEachWeek(t *testing.T) {
 	g.wantShelved("noted unnoted", 2)
 }
 
+func TestAComparisonKeepsTheCopyOfANewerVersion(t *testing.T) {
+	g := newRig(t)
+	g.put(g.store(nil), "restored", "outdated")
+	for key, made := range map[string]time.Duration{"restored": time.Hour, "outdated": -time.Hour} {
+		g.shelf.objects[key] = shelved{key, "other", 1, fmt.Sprintf("null-%d-00", time.Now().Add(made).UnixMilli())}
+	}
+	g.run(g.replicator())
+	g.awaitRest()
+	g.wantShelved("outdated restored", 1)
+	if refused := g.status().Refused.First; len(refused) != 1 || refused[0].Key != "restored" {
+		t.Errorf("%+v", refused)
+	}
+}
+
 func TestOneGatewayCopiesAtATime(t *testing.T) {
 	g := newRig(t)
 	stores := []*objects.Service{g.run(g.replicator()), g.run(g.replicator()), g.run(g.replicator())}
