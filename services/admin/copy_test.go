@@ -106,6 +106,7 @@ var settingsOf = map[string][2]string{
 	"policy":            {`{"bucket":"set","document":{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::set/*"}]}}`, "null"},
 	"publicAccessBlock": {`{"blockPublicAcls":true,"ignorePublicAcls":false,"blockPublicPolicy":false,"restrictPublicBuckets":false}`, "null"}, "ownership": {`"BucketOwnerPreferred"`, "null"},
 	"acl":           {`[{"group":"AllUsers","permission":"READ"}]`, "null"},
+	"replication":   {`[{"id":"a","destination":"arn:aws:s3:::copy"}]`, "null"},
 	"logging":       {`{"bucket":"logs","key":"GKwriter00"}`, "null"},
 	"notifications": {`[{"id":"a","arn":"arn:hangar:sqs::away:webhook","events":["s3:ObjectCreated:*"]}]`, "null"},
 }
@@ -118,6 +119,7 @@ func adoptSettings(t *testing.T, do doing) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	giveTarget(t, do, id.String())
 	data := func() m {
 		var all adminapi.ControlRecords
 		read(t, do(200, "ExportControlRecords", "", nil), &all)
