@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -44,6 +45,15 @@ type amount struct {
 func (f *copiedFigures) add(s *replication.Status) {
 	f.Versions, f.Bytes = f.Versions+s.Versions, f.Bytes+s.Bytes
 	f.Failed.Totals.Count, f.Failed.Totals.Bytes = f.Failed.Totals.Count+s.Refused.Changes, f.Failed.Totals.Bytes+s.Refused.Bytes
+}
+
+// removalStatus answers the removal of a setting. MinIO's clients take S3's 204 for a failure when
+// they remove the rules of replication.
+func (c *call) removalStatus() int {
+	if c.route.op == "DeleteBucketReplication" && strings.HasPrefix(c.header("User-Agent"), "MinIO") {
+		return http.StatusOK
+	}
+	return http.StatusNoContent
 }
 
 func (a *API) getReplicationMetrics(c *call) (*httpd.Response, error) {
