@@ -111,11 +111,12 @@ func TestSixMachines(t *testing.T) {
 	}
 	killed.start(nil, line...)
 
+	// A start during the move of the control state may have to be repeated: see docs/known-gaps.md.
+	a.says(ctx, "buckets, keys and layout", 3, "machine", "list")
 	by := homes[rand.N(5)]
 	t.Logf("%s invites by name", by.Name())
 	named.joinByName(by)
 
-	a.says(ctx, "buckets, keys and layout", 3, "machine", "list")
 	for _, h := range homes {
 		h.says(ctx, " up ", 5, "machine", "list")
 	}
