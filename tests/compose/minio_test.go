@@ -4,6 +4,7 @@ package compose
 
 import (
 	"bytes"
+	"debug/elf"
 	"fmt"
 	"os"
 	"os/exec"
@@ -116,16 +117,30 @@ func clientImage(t *testing.T, server string) string {
 	mc, err := exec.LookPath("mc")
 	must(t, err)
 	folder := t.TempDir()
-	program, err := os.ReadFile(mc)
+	files := map[string]string{"/usr/bin/mc": mc}
+	program, err := elf.Open(mc)
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(folder, "mc"), program, 0o700))
+	defer program.Close()
+	if section := program.Section(".interp"); section != nil { // conda-forge's mc needs a loader, though no library
+		name, err := section.Data()
+		must(t, err)
+		loader := strings.TrimRight(string(name), "\x00")
+		files[loader] = loader
+	}
+	for to, from := range files {
+		content, err := os.ReadFile(from)
+		must(t, err)
+		to = filepath.Join(folder, "root", to)
+		must(t, os.MkdirAll(filepath.Dir(to), 0o755))
+		must(t, os.WriteFile(to, content, 0o700))
+	}
 	must(t, os.WriteFile(filepath.Join(folder, "Dockerfile"), fmt.Appendf(nil, `FROM %s AS server
 FROM scratch
 COPY --from=server /minio-tools /bin/sh
 COPY --from=server /minio-tools /bin/bash
 COPY --from=server /minio-tools /bin/sleep
 COPY --from=server /tmp /tmp
-COPY mc /usr/bin/mc
+COPY root /
 ENV PATH=/usr/bin:/bin MC_CONFIG_DIR=/tmp/.mc
 ENTRYPOINT ["mc"]
 `, server), 0o600))
