@@ -25,6 +25,11 @@ page:access() {
 
 page:admin-api() { start; }
 
+page:audit() {
+	start photos logs
+	fill '--since 2027-01-01 --until 2027-02-01' '--since 30d' # a month of which usage is kept
+}
+
 page:clients() {
 	leave s3fs 'needs FUSE'
 	start backups archive
@@ -67,6 +72,7 @@ page:encryption() {
 page:events() {
 	export HANGAR_DEFAULT_ACCESS_KEY=$AWS_ACCESS_KEY_ID HANGAR_DEFAULT_SECRET_KEY=$AWS_SECRET_ACCESS_KEY HANGAR_DEFAULT_BUCKET=photos
 	fill https://example.org "$WEBHOOK"
+	confirm 'events drop'
 }
 
 page:k2v() {
