@@ -82,7 +82,7 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 }
 
 func (a *API) deleteSetting(c *call) (*httpd.Response, error) {
-	return a.set(c, setting.Change{Name: c.route.setting.About().Name}, http.StatusNoContent)
+	return a.set(c, setting.Change{Name: c.route.setting.About().Name}, c.removalStatus())
 }
 
 // set makes the change to the call's bucket and answers with the status.
