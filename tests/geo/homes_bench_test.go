@@ -49,7 +49,10 @@ func BenchmarkHomes(b *testing.B) {
 		b.Run(fmt.Sprintf("%dMbit", mbit), func(b *testing.B) {
 			h.lines(mbit)
 			upload(b, "first photo", mbit, 1, photo, object)
-			upload(b, "next photo", mbit, 1, photo, object)
+			if mbit == 20 { // the first two go to different homes, each on new connections
+				upload(b, "second photo", mbit, 1, photo, object)
+				upload(b, "third photo", mbit, 1, photo, object)
+			}
 			upload(b, "four photos", mbit, 4, photo, object)
 			upload(b, "four items", mbit, 4, item, func(key, value string) error { return at.insert(b.Context(), key, value) })
 			upload(b, "64 objects of 30 KB", mbit, 64, 30_000, object)

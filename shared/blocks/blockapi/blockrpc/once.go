@@ -3,6 +3,7 @@ package blockrpc
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -31,6 +32,9 @@ const (
 	// unknownNeeds is how long a block is taken to need on a line nobody knows, which may
 	// be slow.
 	unknownNeeds = 4 * time.Second
+	// turnLasts is how long blocks keep going to the same zone, and turnRests after how long
+	// without a block they need not.
+	turnLasts, turnRests = 30 * time.Second, time.Second
 	// words is how often a node is told where a block is before it hears only that it
 	// missed something.
 	words = 3
@@ -56,17 +60,52 @@ func (r *record) needs(n int64) (d time.Duration) {
 	return d
 }
 
-// due is when the node would have n more bytes, from now on: one that is absent later, the
-// longer it has been.
-func (r *record) due(n int64) time.Duration {
-	switch d := r.needs(n); {
-	case r.gone:
-		return d + time.Hour
-	case r.absent():
-		return d + time.Since(r.asked)
-	default:
-		return d
+// turn is the node of another zone to which blocks go at present. Blocks for two zones would share
+// the sender's line, and each zone would be taken for as slow as its share: the last block of an
+// upload then crawls along a line that is nearly empty.
+type turn struct {
+	node         object.NodeID
+	began, given time.Time // given is when the node was last chosen
+}
+
+// before orders nodes of other zones by who is to get a block: those that answer, the one whose
+// turn it is, one that nobody knows so that it is tried, the quickest. The caller holds mu.
+func (h *health) before(a, b object.NodeID) int {
+	silent := func(r *record) time.Duration {
+		switch {
+		case r.gone:
+			return math.MaxInt64
+		case r.absent():
+			return time.Since(r.asked)
+		}
+		return 0
 	}
+	slowness := func(n object.NodeID) time.Duration {
+		switch r := h.record(n); {
+		case n == h.turn.node && h.turn.lasts(r):
+			return -1
+		case r.rate > 0:
+			return time.Duration(float64(time.Hour) / r.rate)
+		}
+		return 0
+	}
+	return cmp.Or(cmp.Compare(silent(h.record(a)), silent(h.record(b))), cmp.Compare(slowness(a), slowness(b)))
+}
+
+// lasts reports whether it is still the turn of the node, whose record is r.
+func (t turn) lasts(r *record) bool {
+	return time.Since(t.began) < turnLasts && (r.flying > 0 || time.Since(t.given) < turnRests)
+}
+
+// narrow leaves of the nodes with room and of the full ones those that a block goes to where lines
+// are slow. The caller holds mu.
+func (h *health) narrow(q *quorum, nodes, full []object.NodeID, n int64, far func(object.NodeID) bool) (_, _ []object.NodeID) {
+	some, once := h.once(q, slices.Concat(nodes, full), n, far)
+	if !once || !q.enough(some) {
+		return nodes, full
+	}
+	other := func(node object.NodeID) bool { return !slices.Contains(some, node) }
+	return slices.DeleteFunc(nodes, other), slices.DeleteFunc(full, other)
 }
 
 // stalled reports whether a block that is on its way to some nodes had better be sent to
@@ -108,7 +147,11 @@ func (h *health) once(q *quorum, nodes []object.NodeID, n int64, far func(object
 	if len(away) == 0 {
 		return nodes, false
 	}
-	slices.SortStableFunc(away, func(a, b object.NodeID) int { return cmp.Compare(h.record(a).due(n), h.record(b).due(n)) })
+	slices.SortStableFunc(away, h.before)
+	if first := away[0]; first != h.turn.node || !h.turn.lasts(h.record(first)) {
+		h.turn = turn{node: first, began: time.Now()}
+	}
+	h.turn.given = time.Now()
 	for i, node := range away {
 		if i > 0 && q.enough(some) {
 			break
