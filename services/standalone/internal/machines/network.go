@@ -266,9 +266,10 @@ func (n *Network) listen(ctx context.Context) (err error) {
 	if addr == "" {
 		addr = ":" + strconv.Itoa(Port)
 	}
-	n.listener, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	config := net.ListenConfig{KeepAliveConfig: keepAlive}
+	n.listener, err = config.Listen(ctx, "tcp", addr)
 	if n.o.Listen == "" && errors.Is(err, syscall.EADDRINUSE) {
-		n.listener, err = new(net.ListenConfig).Listen(ctx, "tcp", ":0")
+		n.listener, err = config.Listen(ctx, "tcp", ":0")
 	}
 	if err != nil {
 		return fmt.Errorf("HANGAR_CLUSTER_ADDR: %w", err)

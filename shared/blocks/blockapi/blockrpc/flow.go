@@ -13,6 +13,9 @@ const (
 	// firstWindow is how many bytes may be on their way to a node nobody knows yet.
 	firstWindow = 4 << 20
 	widest      = 64 << 20
+	// narrowestFar may always be on their way to another zone: the line is not to be idle
+	// while a block is synced there.
+	narrowestFar = 3 << 20
 	// A node that takes a block within brisk is given more at once, one that lets
 	// it wait for longer than sluggish is given less: so what queues before a slow
 	// line is little, and is not taken for lost.
@@ -69,7 +72,8 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 	var nodes, absent, full []object.NodeID
 	for _, node := range h.candidates(q) {
 		r := h.record(node)
-		room := r.flying == 0 || r.flying+n <= min(r.window, c.opts.StragglerBytes)
+		room := r.flying == 0 || r.flying+n <= min(r.window, c.opts.StragglerBytes) ||
+			r.flying+n <= narrowestFar && c.opts.Far(node)
 		switch {
 		case r.absent() && room:
 			absent = append(absent, node)
@@ -80,6 +84,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 			nodes = append(nodes, node)
 		}
 	}
+	nodes, full = h.narrow(q, nodes, full, n, c.opts.Far)
 	switch {
 	case q.enough(nodes):
 		nodes, to.once = h.once(q, nodes, n, c.opts.Far)

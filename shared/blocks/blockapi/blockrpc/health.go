@@ -38,6 +38,7 @@ type health struct {
 	// closed when there is more.
 	awaited []object.NodeID
 	changed chan struct{}
+	turn    turn
 }
 
 // record is guarded by health.mu. mean and deviation are moving averages as
