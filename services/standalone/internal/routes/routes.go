@@ -1,5 +1,5 @@
 // Package routes carries the connections between the NATS servers of two machines, so that
-// little crosses the line while nothing happens (docs/adr/0041).
+// little crosses the line while nothing happens (docs/adr/0046).
 //
 // Both ends read what their own server writes, message by message:
 //

@@ -1,5 +1,5 @@
 // Package metafar carries the rounds of the row protocol to replicas in other zones, whose lines
-// may be slow (docs/adr/0042).
+// may be slow (docs/adr/0032).
 //
 //   - A round ends because of silence, never because of slowness.
 //   - A large request crosses the sender's line once, compressed. The replica that gets it passes

@@ -1,0 +1,47 @@
+package rpc
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/natsd"
+)
+
+// TestAWayIsRenewedBeforeItIsUsed: the first request after minutes of rest does not try an
+// invitation that has ended, to go over NATS when that fails.
+func TestAWayIsRenewedBeforeItIsUsed(t *testing.T) {
+	broker, err := natsd.Start(natsd.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(broker.Shutdown)
+	var conns [2]*Conn
+	for i := range conns {
+		if conns[i], err = Connect(t.Context(), Options{InProcess: broker.InProcess(), Node: object.NewNodeID()}); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(conns[i].Close)
+	}
+	caller, node := conns[0], conns[1]
+	if err := node.Open(t.Context(), Inlet{Listen: "127.0.0.1:0"}); err != nil {
+		t.Fatal(err)
+	}
+	to := Target{Subject: NodeSubject("test", "op", node.Node()), Nodes: []object.NodeID{node.Node()}, Bulk: time.Minute, Direct: time.Minute}
+	if _, err := node.Handle(to.Subject, func(context.Context, Message) (Message, error) { return Message{}, nil }); err != nil {
+		t.Fatal(err)
+	}
+	for _, when := range []string{"at first", "after a rest"} {
+		if _, err := caller.Call(t.Context(), to, Message{Head: []byte("x")}); err != nil {
+			t.Fatalf("%s: %v", when, err)
+		}
+		o := caller.outlet(to)
+		o.drop()
+		o.mu.Lock()
+		ended := *o.by
+		ended.ID = make([]byte, len(ended.ID)) // the node has forgotten it
+		o.by, o.came, o.next = &ended, o.came.Add(-time.Hour), o.next.Add(-time.Hour)
+		o.mu.Unlock()
+	}
+}
