@@ -115,12 +115,17 @@ func (h *health) moved(n object.NodeID) {
 }
 
 // moving reports whether what a write lacks may still come: for a quorum, enough of the
-// open nodes took something within limit; beyond that, one did.
+// open nodes took something within limit; beyond that, one did. While one does, a node that
+// was sent nothing counts too: the own zone is idle while a block waits for a slow line.
 func (h *health) moving(q *quorum, limit time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	some := slices.DeleteFunc(q.open(), func(n object.NodeID) bool { return time.Since(h.record(n).took) >= limit })
-	return len(some) > 0 && q.enough(some)
+	took := func(n object.NodeID) bool { return time.Since(h.record(n).took) < limit }
+	some := slices.DeleteFunc(q.open(), func(n object.NodeID) bool {
+		r := h.record(n)
+		return !took(n) && (r.flying > 0 || r.absent())
+	})
+	return slices.ContainsFunc(some, took) && q.enough(some)
 }
 
 func newHealth() *health {
