@@ -1,0 +1,26 @@
+package blockrpc
+
+import (
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// TestABlockMayWaitForASlowLine: the own zone, which is sent nothing meanwhile, is not silent.
+func TestABlockMayWaitForASlowLine(t *testing.T) {
+	home, second, third := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
+	h, q := newHealth(), newQuorum([]layout.ReplicaSet{{home, second, third}}, false)
+	h.record(second).flying = 4 << 20
+	if h.moving(q, time.Minute) {
+		t.Error("it moves although nobody takes anything")
+	}
+	if h.moved(second); !h.moving(q, time.Minute) {
+		t.Error("it is given up while the second zone takes the blocks before it")
+	}
+	h.record(home).gone, h.record(third).flying = true, 1<<20
+	if h.moving(q, time.Minute) {
+		t.Error("it moves although two of three are silent")
+	}
+}
