@@ -107,6 +107,7 @@ var settingsOf = map[string][2]string{
 	"publicAccessBlock": {`{"blockPublicAcls":true,"ignorePublicAcls":false,"blockPublicPolicy":false,"restrictPublicBuckets":false}`, "null"}, "ownership": {`"BucketOwnerPreferred"`, "null"},
 	"acl":           {`[{"group":"AllUsers","permission":"READ"}]`, "null"},
 	"replication":   {`[{"id":"a","destination":"arn:aws:s3:::copy"}]`, "null"},
+	"encryption":    {`{"algorithm":"AES256"}`, "null"},
 	"logging":       {`{"bucket":"logs","key":"GKwriter00"}`, "null"},
 	"notifications": {`[{"id":"a","arn":"arn:hangar:sqs::away:webhook","events":["s3:ObjectCreated:*"]}]`, "null"},
 }
