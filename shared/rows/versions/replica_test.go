@@ -292,8 +292,8 @@ func (w *world) checkRowSizes(most int) {
 		}
 	}
 	for _, got := range w.rows.GetMany(w.t.Context(), keys) {
-		if got.Err != nil || len(got.Row.Value.Body) > most {
-			w.t.Fatalf("a row of %d bytes: %v", len(got.Row.Value.Body), got.Err)
+		if got.Err != nil || len(got.Value.Body) > most {
+			w.t.Fatalf("a row of %d bytes: %v", len(got.Value.Body), got.Err)
 		}
 	}
 }
