@@ -80,11 +80,3 @@ func ChangePrefix(t metaapi.Table, b object.BucketID, key string) []byte {
 	name[0] = tagChange
 	return name
 }
-
-// ParseChange returns the number at the end of a ChangeKey.
-func ParseChange(key []byte) (uint64, error) {
-	if len(key) < rowPrefixBytes+8 || key[0] != tagChange {
-		return 0, corrupt("change's key of %d bytes", len(key))
-	}
-	return binary.BigEndian.Uint64(key[len(key)-8:]), nil
-}

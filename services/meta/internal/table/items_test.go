@@ -7,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -136,8 +135,5 @@ func TestChangesAreListed(t *testing.T) {
 		if got := list(2, after); len(got) != len(all) {
 			t.Errorf("in another incarnation there are %d of %d", len(got), len(all))
 		}
-	}
-	if _, err := record.ParseChange(record.ChangeKey(metaapi.Items, bucket, "k", 1)); err != nil {
-		t.Error(err)
 	}
 }

@@ -78,7 +78,7 @@ const reference = "../../../../docs/cli.md"
 // TestReference keeps docs/cli.md equal to the commands.
 func TestReference(t *testing.T) {
 	root := cli.New("test", standalone.Commands("test"))
-	want := cli.Reference(root)
+	want := referenceOf(root)
 	if *update {
 		if err := os.WriteFile(reference, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

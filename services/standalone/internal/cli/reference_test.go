@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Reference is the manual of a command and all below it, in Markdown.
-func Reference(root *cobra.Command) string {
+// referenceOf is the manual of a command and all below it, in Markdown.
+func referenceOf(root *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# The command line\n\n```\n%s\n```\n", strings.TrimSpace(root.Long))
 	b.WriteString("\nCompletion for your shell: `hangar completion --help`. Buckets, keys, tokens and nodes are completed from the cluster.\n")
