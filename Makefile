@@ -22,7 +22,7 @@ export PATH := $(TOOLS):$(PATH)
 SAY      = @printf '\033[1m==> %s\033[0m\n'
 
 .DEFAULT_GOAL := help
-.PHONY: released packages packages-test images compose-images kubernetes-test pin start-containers up down restore-control compose-test observe-test compose-v2 trace-test help build run test unit e2e faults drills consistency durability consistency-bites race check fmt vet lint tidy peers bench bench-peers bench-cluster bench-polls bench-geo clients clients-test clean
+.PHONY: released packages packages-test images compose-images kubernetes-test pin start-containers up down restore-control compose-test observe-test compose-v2 trace-test help build run test unit e2e faults drills consistency durability consistency-bites race check fmt vet lint tidy peers bench bench-peers bench-cluster bench-polls bench-geo bench-homes clients clients-test clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-18s %s\n", $$1, $$2}'
@@ -152,6 +152,9 @@ bench-polls: build ## polls of K2V: how soon a write wakes them, and what ten th
 bench-geo: build ## requests between three zones, in round trips; needs root
 	@cd tests && $(GO) test -count=1 -run '^$$' -bench 'Requests|Items' -benchtime 15x -timeout 20m ./geo
 
+bench-homes: build ## uploads between three homes on slow lines; needs root
+	@cd tests && $(GO) test -count=1 -run '^$$' -bench BenchmarkHomes -benchtime 1x -timeout 20m ./geo
+
 NFPM         := $(TOOLS)/nfpm
 NFPM_VERSION := v2.48.0
 PROCESSORS   ?= amd64 arm64 armv7
@@ -185,7 +188,7 @@ clients: ## install the S3 clients and the browser that the tests use, where mis
 	$(SAY) "Clients that the tests use"
 	@tests/clients.sh
 
-CLIENTS := AWSCLI|MC|Boto3|Rclone|Restic|Duplicity|S3cmd|MinioGo|Python|Java|Page|Uppy|Proxies
+CLIENTS := AWSCLI|MC|Boto3|Rclone|Restic|Duplicity|S3cmd|MinioGo|Python|Java|Page|Uppy|Proxies|MinIOReplicates|ImportBesideReplication
 clients-test: build ## all real clients, also those too large for make test (installs 1 GB of them)
 	$(SAY) "All clients"
 	@HANGAR_TEST_ALL_CLIENTS=yes tests/clients.sh
@@ -249,12 +252,12 @@ compose-images: build
 	@cp $(COMPOSE_DIR)/Dockerfile $(IMAGES)/
 	@$(COMPOSE_DIR)/balancer.sh $(IMAGES)/haproxy
 
-compose-test: compose-images clients ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; compose files of MinIO
+compose-test: compose-images clients ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; compose files of MinIO; Testcontainers
 	@GO=$(GO) VERSION=test OUT=$(BIN)/test-images deploy/images/build.sh $(DOCKER_ARCH)
 	@docker load -q -i $(BIN)/test-images/hangar-minio-image-test-$(DOCKER_ARCH).tar
 	@GO=$(GO) tests/clients/mc/install.sh all
 	$(SAY) "Containers"
-	@cd tests && HANGAR_IMAGES_TAG=test $(GO) test -tags compose -timeout 20m -count=1 -v -run 'TestDeployment|TestMinIOFiles' ./compose | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
+	@cd tests && HANGAR_IMAGES_TAG=test $(GO) test -tags compose -timeout 30m -count=1 -v -run 'TestDeployment|TestMinIOFiles|TestTestcontainers' ./compose | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
 
 COMPOSE_V2 := $(CURDIR)/.tools/docker/cli-plugins/docker-compose
 $(COMPOSE_V2): tests/dockercompose/go.mod

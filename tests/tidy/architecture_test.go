@@ -1,0 +1,35 @@
+package tidy
+
+import (
+	"os"
+	"path"
+	"strings"
+	"testing"
+)
+
+// TestTheArchitectureNamesEveryPackage: a newcomer finds each package of the services and of
+// shared/ in the part of the page that is about its service or wing.
+func TestTheArchitectureNamesEveryPackage(t *testing.T) {
+	page, err := os.ReadFile(root + "/docs/ARCHITECTURE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range load(t) {
+		parts := strings.Split(p.dir, "/")
+		var begins, ends string
+		switch {
+		case parts[0] == "shared":
+			begins, ends = "| **"+parts[1]+"**", "\n"
+		case parts[0] == "services" && len(parts) > 2 && path.Base(p.dir) != parts[1]:
+			begins, ends = "**`services/"+parts[1]+"`**", "\n**`services/"
+		default:
+			continue
+		}
+		_, section, _ := strings.Cut(string(page), begins)
+		section, _, _ = strings.Cut(section, ends)
+		section, _, _ = strings.Cut(section, "\n## ")
+		if !strings.Contains(section, "`"+path.Base(p.dir)+"`") {
+			t.Errorf("docs/ARCHITECTURE.md does not name %s", p.dir)
+		}
+	}
+}
