@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // Known is what a process knows of the control state. Processes that know of a
@@ -50,7 +51,7 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("registering this node: %w", err)
 	}
-	return s.Stop, nc.FlushTimeout(flushTimeout)
+	return s.Stop, rpc.Confirm(nc, flushTimeout)
 }
 
 // WhoKnows asks every process of a service, or of all (empty), what it knows of the

@@ -167,7 +167,7 @@ func Register(nc *nats.Conn, self Node, status func() Status) (stop func() error
 	err = s.AddEndpoint("status", micro.HandlerFunc(func(r micro.Request) { _ = r.Respond(info) }),
 		micro.WithEndpointSubject(rpc.NodeSubject(self.Service, "status", self.ID)))
 	if err == nil {
-		err = nc.FlushTimeout(flushTimeout)
+		err = rpc.Confirm(nc, flushTimeout)
 	}
 	if err != nil {
 		_ = s.Stop()
@@ -176,7 +176,7 @@ func Register(nc *nats.Conn, self Node, status func() Status) (stop func() error
 	stop = func() error {
 		err := s.Stop()
 		if err == nil && nc.IsConnected() { // without a server nobody lists this node
-			err = nc.FlushTimeout(flushTimeout)
+			err = rpc.Confirm(nc, flushTimeout)
 		}
 		return err
 	}

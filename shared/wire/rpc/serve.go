@@ -75,7 +75,7 @@ func (c *Conn) handleAll(group string, handlers map[string]Handler) (stops map[s
 		// The server must know of the subscriptions before anyone relies on them. While it
 		// takes in many it has no time for others on this connection.
 		if len(all)%joinedAtOnce == 0 || len(all) == len(handlers) {
-			if err := c.nc.FlushTimeout(c.timeout); err != nil {
+			if err := Confirm(c.nc, c.timeout); err != nil {
 				return fail(fault.Wrap(fault.Unavailable, err, "serving %s", subject))
 			}
 		}
