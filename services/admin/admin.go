@@ -22,6 +22,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
@@ -192,7 +193,7 @@ func (s *Service) Bootstrap(ctx context.Context, in BootstrapInput) (Bootstrappe
 }
 
 // Propose stages roles of nodes that have none, for the operator to apply.
-func (s *Service) Propose(ctx context.Context, roles []control.Role) error {
+func (s *Service) Propose(ctx context.Context, roles []catalog.Role) error {
 	return s.ops.Propose(ctx, roles)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -101,7 +102,7 @@ func fleetOf(s *site) (meta, blocks []*store) {
 		meta, blocks = append(meta, s.storage("meta")), append(blocks, s.storage("blocks"))
 		for _, n := range []*store{meta[i], blocks[i]} {
 			if i < 3 {
-				in.Roles = append(in.Roles, control.Role{Node: n.id, Service: n.service, Zone: "z", CapacityBytes: 1 << 30})
+				in.Roles = append(in.Roles, catalog.Role{Node: n.id, Service: n.service, Zone: "z", CapacityBytes: 1 << 30})
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -41,7 +42,7 @@ func TestABucketThatHoldsSomethingStays(t *testing.T) {
 		if a := s.want(409, "POST", "/v2/DeleteBucket?id="+id.String(), nil); a.json["code"] != "BucketNotEmpty" {
 			t.Errorf("%s", a.body)
 		}
-		if b, _, err := s.store.Bucket(s.ctx(), id); err != nil || b.State != control.BucketActive {
+		if b, _, err := s.store.Bucket(s.ctx(), id); err != nil || b.State != catalog.BucketActive {
 			t.Fatalf("the bucket was left %v: %v", b, err)
 		}
 		if _, err := s.rows.Put(s.ctx(), key, nil); err != nil {
@@ -94,7 +95,7 @@ func TestAProcessThatDoesNotConfirm(t *testing.T) {
 	if a := s.want(503, "POST", "/v2/DeleteBucket?id="+id.String(), nil); a.json["code"] != "ServiceUnavailable" {
 		t.Errorf("%s", a.body)
 	}
-	if b, _, err := s.store.Bucket(s.ctx(), id); err != nil || b.State != control.BucketActive {
+	if b, _, err := s.store.Bucket(s.ctx(), id); err != nil || b.State != catalog.BucketActive {
 		t.Errorf("%v %v", b, err)
 	}
 }
@@ -123,7 +124,7 @@ func TestReplicasThatDoNotConfirm(t *testing.T) {
 	if a := s.want(503, "POST", "/v2/DeleteBucket?id="+id.String(), nil); a.json["code"] != "ServiceUnavailable" {
 		t.Errorf("%s", a.body)
 	}
-	if b, _, err := s.store.Bucket(s.ctx(), id); err != nil || b.State != control.BucketActive {
+	if b, _, err := s.store.Bucket(s.ctx(), id); err != nil || b.State != catalog.BucketActive {
 		t.Errorf("%v %v", b, err)
 	}
 	s.replica.hold(false)
@@ -146,7 +147,7 @@ func TestWritersAreShutOutBeforeTheBucketIsLookedInto(t *testing.T) {
 	wg.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			b := gateway.View().Bucket(id)
-			if b == nil || b.State != control.BucketActive {
+			if b == nil || b.State != catalog.BucketActive {
 				return
 			}
 			key := fmt.Sprint(i)
@@ -211,7 +212,7 @@ func TestBucketsOverRPC(t *testing.T) {
 	if err := mirror.WaitRevision(s.ctx(), 1); err != nil {
 		t.Fatal(err)
 	}
-	weak, _, err := s.store.CreateKey(s.ctx(), control.Key{Name: "weak"})
+	weak, _, err := s.store.CreateKey(s.ctx(), catalog.Key{Name: "weak"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -282,12 +283,12 @@ func TestGeneratedKeyIsKeptBeforeItIsMade(t *testing.T) {
 	s := start(t)
 	in := bootInput()
 	full := errors.New("no room to keep it")
-	in.Keep = func(control.Key) error { return full }
+	in.Keep = func(catalog.Key) error { return full }
 	if _, err := s.svc.Bootstrap(s.ctx(), in); !errors.Is(err, full) {
 		t.Fatalf("a key that was not kept: %v", err)
 	}
-	var kept []control.Key
-	in.Keep = func(k control.Key) error {
+	var kept []catalog.Key
+	in.Keep = func(k catalog.Key) error {
 		kept = append(kept, k)
 		_, err := s.store.Key(s.ctx(), k.ID)
 		if !fault.Is(err, fault.NotFound) {
@@ -484,7 +485,7 @@ func TestAnAdminThatIsBehindLooksAgain(t *testing.T) {
 	s := start(t)
 	s.boot()
 	for range 10 { // past all barriers: nobody waited until the server had heard of it
-		k, _, err := s.store.CreateKey(s.ctx(), control.Key{})
+		k, _, err := s.store.CreateKey(s.ctx(), catalog.Key{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -494,7 +495,7 @@ func TestAnAdminThatIsBehindLooksAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.want(200, "GET", "/v2/GetBucketInfo?id="+b.ID.String(), nil)
-		secret, _, _, err := s.store.CreateToken(s.ctx(), control.Token{Scope: []string{"ListKeys"}})
+		secret, _, _, err := s.store.CreateToken(s.ctx(), catalog.Token{Scope: []string{"ListKeys"}})
 		if err != nil {
 			t.Fatal(err)
 		}

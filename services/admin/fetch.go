@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -27,7 +28,7 @@ func (s *Service) fetch(ctx context.Context, f *findings) (err error) {
 		return err
 	}
 	for range fetches {
-		var rev control.Revision
+		var rev catalog.Revision
 		if rev, err = s.restoreFrom(ctx, f, from); err == nil {
 			s.deps.Log.WarnContext(ctx, "NATS held an old control state: the last one is restored from the copy of a storage node",
 				"node", from.ID.String(), "service", from.Service, "revision", rev)
@@ -55,7 +56,7 @@ func (f *findings) informed() (from nodeapi.Starting, err error) {
 		case o.Known.Cluster != cluster || cluster == "":
 		case o.Service == "admin" && (o.Known.Revision > f.revision || slices.Compare(o.ID[:], f.self[:]) < 0):
 			return from, fault.New(fault.Conflict, "admin process %s is there to restore the control state", o.ID)
-		case o.Known.Revision == newest && newest > f.revision && slices.Contains(control.StorageServices, o.Service):
+		case o.Known.Revision == newest && newest > f.revision && slices.Contains(catalog.StorageServices, o.Service):
 			from = o
 		}
 	}
@@ -66,7 +67,7 @@ func (f *findings) informed() (from nodeapi.Starting, err error) {
 }
 
 // restoreFrom restores the copy of a node, unless somebody may know a later state.
-func (s *Service) restoreFrom(ctx context.Context, f *findings, from nodeapi.Starting) (control.Revision, error) {
+func (s *Service) restoreFrom(ctx context.Context, f *findings, from nodeapi.Starting) (catalog.Revision, error) {
 	export, err := nodeapi.Remote{Caller: s.deps.Conn, Service: from.Service, Node: from.ID}.ControlCopy(ctx)
 	if err != nil {
 		return 0, err

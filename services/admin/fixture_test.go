@@ -16,6 +16,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -223,15 +224,15 @@ func (s *site) boot() admin.Bootstrapped {
 }
 
 func bootInput() admin.BootstrapInput {
-	role := func(service string) control.Role {
+	role := func(service string) catalog.Role {
 		node := object.NewNodeID()
-		if service == control.ServiceMeta {
+		if service == catalog.ServiceMeta {
 			node = metaNode
 		}
-		return control.Role{Node: node, Service: service, Zone: "a", CapacityBytes: 1 << 30}
+		return catalog.Role{Node: node, Service: service, Zone: "a", CapacityBytes: 1 << 30}
 	}
 	return admin.BootstrapInput{
-		Region: "hangar", ReplicationFactor: 1, Bucket: "first", Roles: []control.Role{role("meta"), role("blocks")},
+		Region: "hangar", ReplicationFactor: 1, Bucket: "first", Roles: []catalog.Role{role("meta"), role("blocks")},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -293,7 +294,7 @@ func (f *fleet) Refresh(ctx context.Context, silence time.Duration) error {
 }
 
 // Barrier implements ops.Fleet.
-func (f *fleet) Barrier(ctx context.Context, rev control.Revision, certain bool) error {
+func (f *fleet) Barrier(ctx context.Context, rev catalog.Revision, certain bool) error {
 	if err := f.mirror.WaitRevision(ctx, rev); err != nil {
 		return err
 	}
@@ -320,7 +321,7 @@ func (f *fleet) Barrier(ctx context.Context, rev control.Revision, certain bool)
 // have: they keep those out who were let in before access was changed. What is
 // in force at the change, or later, will do: what came before it is fenced off,
 // see docs/protocol.md.
-func (f *fleet) guards(rev control.Revision) *layout.Ring {
+func (f *fleet) guards(rev catalog.Revision) *layout.Ring {
 	v := f.mirror.View()
 	if v.Access < rev || v.Layout == nil || len(v.Layout.Meta.Assign) == 0 {
 		return nil
@@ -343,7 +344,7 @@ func (f *fleet) Answering(ctx context.Context) error {
 
 // certainBarrier also waits for nodes that fell silent, until they confirm or
 // have been silent for upFor.
-func (f *fleet) certainBarrier(ctx context.Context, rev control.Revision, ring *layout.Ring) error {
+func (f *fleet) certainBarrier(ctx context.Context, rev catalog.Revision, ring *layout.Ring) error {
 	for {
 		if _, err := f.list(ctx, f.silence()); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -19,9 +20,9 @@ import (
 func TestLifecycle(t *testing.T) {
 	s := start(t)
 	s.boot()
-	newKey := func(p control.Permission, id object.BucketID) string {
+	newKey := func(p catalog.Permission, id object.BucketID) string {
 		t.Helper()
-		k, _, err := s.store.CreateKey(s.ctx(), control.Key{Name: "k"})
+		k, _, err := s.store.CreateKey(s.ctx(), catalog.Key{Name: "k"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +35,7 @@ func TestLifecycle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	owner, writer := newKey(control.Permission{Owner: true}, b.ID), newKey(control.Permission{Read: true, Write: true}, b.ID)
+	owner, writer := newKey(catalog.Permission{Owner: true}, b.ID), newKey(catalog.Permission{Read: true, Write: true}, b.ID)
 	rules := setting.Lifecycle{{ID: "r", Enabled: true, Filter: setting.Filter{Prefix: "tmp/"}, AbortUploadsAfterDays: 7}, {ID: "s", AbortUploadsAfterDays: 1}}
 	set := func(key string, id object.BucketID, rules setting.Lifecycle) error {
 		c, err := setting.Of("lifecycle", rules)

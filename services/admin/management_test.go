@@ -8,7 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -152,7 +152,7 @@ func TestBucketsOfUsers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b := s.mirrors[0].View().Bucket(id); b.Keys["root"] != control.AllPermissions || b.Keys["app"] != (control.Permission{}) {
+	if b := s.mirrors[0].View().Bucket(id); b.Keys["root"] != catalog.AllPermissions || b.Keys["app"] != (catalog.Permission{}) {
 		t.Errorf("rights on the new bucket: %+v", b.Keys)
 	}
 	s.manage("root", "PUT set-bucket-quota", "bucket=fresh", `{"size":1000,"quotatype":"hard"}`, 200, "")

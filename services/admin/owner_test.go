@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // TestOwner: whoever is named as the owner may do everything, and nobody who was before.
@@ -23,7 +23,7 @@ func TestOwner(t *testing.T) {
 		}
 		v := s.mirrors[0].View()
 		for _, b := range v.Buckets() {
-			if b.Keys[o.ID] != control.AllPermissions {
+			if b.Keys[o.ID] != catalog.AllPermissions {
 				t.Errorf("%s may not do everything with bucket %s: %+v", o.ID, b.ID, b.Keys)
 			}
 		}

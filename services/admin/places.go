@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -84,7 +84,7 @@ func (s *Service) noteAges(ctx context.Context, last map[object.NodeID]nodeapi.A
 	remember(last, nodes, s.deps.Conn.Node())
 	heard := map[object.NodeID]nodeapi.Age{}
 	for _, n := range nodes {
-		hasRole := slices.ContainsFunc(v.Layout.Roles, func(r control.Role) bool { return r.Node == n.ID })
+		hasRole := slices.ContainsFunc(v.Layout.Roles, func(r catalog.Role) bool { return r.Node == n.ID })
 		if hasRole && v.Age(n.ID).Before(n.Age) && which(n) {
 			heard[n.ID] = n.Age
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -56,7 +56,7 @@ func (c ControlUser) connect(g *lifecycle.Group, p *process.Process, nats proces
 type Birth struct {
 	Region            string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
 	ReplicationFactor int                 `env:"HANGAR_REPLICATION_FACTOR" envDefault:"3" desc:"Copies that a new cluster keeps of everything. Later hangar layout config --copies changes it, and this setting has no effect"`
-	Consistency       control.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
+	Consistency       catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
 	PartitionBits     uint8               `env:"HANGAR_PARTITION_BITS" envDefault:"8" desc:"A new cluster has two to the power of this many partitions"`
 }
 

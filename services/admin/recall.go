@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -37,7 +38,7 @@ type findings struct {
 	self     object.NodeID
 	doubt    error // of the mirror
 	born     bool  // NATS holds a cluster
-	revision control.Revision
+	revision catalog.Revision
 	cluster  string
 	others   []nodeapi.Starting
 	members  []object.NodeID // storage nodes of the layout that is known

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -14,7 +14,7 @@ import (
 // process, and a cluster is begun only where nobody remembers any.
 func TestJudge(t *testing.T) {
 	id := func(b byte) (n object.NodeID) { n[0] = b; return n }
-	knows := func(b byte, service, cluster string, rev control.Revision) nodeapi.Starting {
+	knows := func(b byte, service, cluster string, rev catalog.Revision) nodeapi.Starting {
 		return nodeapi.Starting{ID: id(b), Service: service, Known: nodeapi.Known{Cluster: cluster, Revision: rev}}
 	}
 	lost, old, foreign := fault.New(fault.NotFound, "lost"), fault.New(fault.Conflict, "old"), fault.New(fault.Invalid, "foreign")

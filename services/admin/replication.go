@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -44,7 +45,7 @@ func (s *Service) watchReplication(ctx context.Context) error {
 		s.deps.Warn("replication", w.warn)
 	}
 	var seen *control.View
-	var buckets []*control.Bucket
+	var buckets []*catalog.Bucket
 	for {
 		began := time.Now()
 		if v := s.ops.View(); v != seen {
@@ -60,7 +61,7 @@ func (s *Service) watchReplication(ctx context.Context) error {
 	}
 }
 
-func (w *replicationWatch) look(ctx context.Context, v *control.View, buckets []*control.Bucket) error {
+func (w *replicationWatch) look(ctx context.Context, v *control.View, buckets []*catalog.Bucket) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	lags, warnings := map[string]lag{}, []string(nil)

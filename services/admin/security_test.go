@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // Every operation, with every kind of token that must not open it, and with the
@@ -28,14 +28,14 @@ func TestTokensOpenWhatTheyShould(t *testing.T) {
 	s.boot()
 	token := func(name string, scope ...string) (secret, id string) {
 		t.Helper()
-		secret, made, _, err := s.store.CreateToken(s.ctx(), control.Token{Name: name, Scope: scope})
+		secret, made, _, err := s.store.CreateToken(s.ctx(), catalog.Token{Name: name, Scope: scope})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return secret, made.ID
 	}
 	past := time.Now().Add(-time.Minute)
-	expired, _, _, err := s.store.CreateToken(s.ctx(), control.Token{Name: "old", Scope: []string{"*"}, Expiration: &past})
+	expired, _, _, err := s.store.CreateToken(s.ctx(), catalog.Token{Name: "old", Scope: []string{"*"}, Expiration: &past})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -79,7 +80,7 @@ func (f *fixed) Changed() <-chan struct{} {
 func (f *fixed) set(r layout.Ring) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.view.Layout = &control.Layout{Version: r.Epoch, Blocks: r}
+	f.view.Layout = &catalog.Layout{Version: r.Epoch, Blocks: r}
 	close(f.changed)
 	f.changed = make(chan struct{})
 }

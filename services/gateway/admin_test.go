@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -29,7 +30,7 @@ func (m *management) Manage(_ context.Context, c adminapi.ManagementCall) (admin
 	return adminapi.ManagementAnswer{Status: http.StatusOK, Body: []byte(`{"calls":"` + c.KeyID + `"}`)}, nil
 }
 
-func credentialsOf(k *control.Key) aws.Credentials {
+func credentialsOf(k *catalog.Key) aws.Credentials {
 	return aws.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret}
 }
 
@@ -61,17 +62,17 @@ func TestWhoMayCallMinIOsAdminAPI(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	check(t, err)
-	make := func(k control.Key) aws.Credentials {
+	make := func(k catalog.Key) aws.Credentials {
 		made, _, err := store.CreateKey(t.Context(), k)
 		check(t, err)
 		return credentialsOf(made)
 	}
-	root := make(control.Key{Account: &control.Account{Owner: true}})
+	root := make(catalog.Key{Account: &catalog.Account{Owner: true}})
 	limit, err := policy.OfMinIO([]byte(`{"Statement":[{"Effect":"Allow","Action":["s3:*"],"Resource":["arn:aws:s3:::*"]}]}`))
 	check(t, err)
 	temporary, err := session.Issue(session.Grant{Parent: root.AccessKeyID, Expires: time.Now().Add(time.Hour)}, root.SecretAccessKey)
 	check(t, err)
-	child := make(control.Key{Parent: root.AccessKeyID})
+	child := make(catalog.Key{Parent: root.AccessKeyID})
 	forged, err := session.Issue(session.Grant{Parent: child.AccessKeyID, Expires: time.Now().Add(time.Hour)}, child.SecretAccessKey)
 	check(t, err)
 	ended := time.Now().Add(-time.Minute)
@@ -84,9 +85,9 @@ func TestWhoMayCallMinIOsAdminAPI(t *testing.T) {
 	}{
 		"the owner":                          {root, false, 200},
 		"a key that acts as the owner":       {child, false, 200},
-		"that key, limited":                  {make(control.Key{Parent: root.AccessKeyID, Policy: limit}), false, 403},
-		"that key, ended":                    {make(control.Key{Parent: root.AccessKeyID, Expiration: &ended}), false, 403},
-		"a key that acts as nobody":          {make(control.Key{Parent: "GKthere-is-none"}), false, 403},
+		"that key, limited":                  {make(catalog.Key{Parent: root.AccessKeyID, Policy: limit}), false, 403},
+		"that key, ended":                    {make(catalog.Key{Parent: root.AccessKeyID, Expiration: &ended}), false, 403},
+		"a key that acts as nobody":          {make(catalog.Key{Parent: "GKthere-is-none"}), false, 403},
 		"a key that owns a bucket":           {credentialsOf(c.key), false, 403},
 		"a link of the owner":                {root, true, 403},
 		"a temporary key of the owner":       {aws.Credentials{AccessKeyID: temporary.KeyID, SecretAccessKey: temporary.Secret, SessionToken: temporary.Token}, false, 403},
@@ -110,7 +111,7 @@ func TestTrace(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	check(t, err)
-	root, _, err := store.CreateKey(t.Context(), control.Key{Account: &control.Account{Owner: true}})
+	root, _, err := store.CreateKey(t.Context(), catalog.Key{Account: &catalog.Account{Owner: true}})
 	check(t, err)
 	gw := c.serveWith(t, func(*Deps) {}, "HANGAR_S3_MINIO_ADMIN=true")
 	resp := askAdmin(t, gw, "trace?s3=true&err=false", credentialsOf(root), false)

@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -138,7 +139,7 @@ type Deps struct {
 	View func() *control.View
 	// Await returns once View shows a revision, or with ctx's error: requests
 	// wait for it that metadata nodes found admitted by an older one.
-	Await func(ctx context.Context, rev control.Revision) error
+	Await func(ctx context.Context, rev catalog.Revision) error
 	// Fresh returns once View shows every change that was complete before the
 	// call: nobody hears before that something does not exist.
 	Fresh     func(ctx context.Context) error
@@ -260,7 +261,7 @@ func (g *Gateway) apiOptions(seen *metrics) webapi.Options {
 // Await returns once this gateway has applied the control state of a revision,
 // and has finished the writes that it let in before. Other services' barriers
 // rest on it.
-func (g *Gateway) Await(ctx context.Context, m *control.Mirror, rev control.Revision) error {
+func (g *Gateway) Await(ctx context.Context, m *control.Mirror, rev catalog.Revision) error {
 	if err := m.WaitRevision(ctx, rev); err != nil {
 		return err
 	}
@@ -282,7 +283,7 @@ func (g *Gateway) mayWrite(id object.BucketID) error {
 	switch {
 	case b == nil:
 		return fault.Wrap(fault.NotFound, access.ErrNoSuchBucket, "bucket %s", id)
-	case b.State != control.BucketActive:
+	case b.State != catalog.BucketActive:
 		return fault.Wrap(fault.Conflict, access.ErrBucketBusy, "bucket %s", id)
 	}
 	return nil

@@ -27,6 +27,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -42,7 +43,7 @@ import (
 type cluster struct {
 	url  string
 	conn *rpc.Conn
-	key  *control.Key
+	key  *catalog.Key
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -58,13 +59,13 @@ func newCluster(t *testing.T) *cluster {
 	t.Cleanup(conn.Close)
 	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
 	check(t, err)
-	_, _, err = store.CreateCluster(ctx, control.Cluster{ID: "test", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8})
+	_, _, err = store.CreateCluster(ctx, catalog.Cluster{ID: "test", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8})
 	check(t, err)
-	key, _, err := store.CreateKey(ctx, control.Key{ID: control.NewKeyID(), Secret: control.NewSecret(), Name: "test"})
+	key, _, err := store.CreateKey(ctx, catalog.Key{ID: catalog.NewKeyID(), Secret: catalog.NewSecret(), Name: "test"})
 	check(t, err)
 	b, _, err := store.CreateBucket(ctx, control.NewBucket{Name: "photos"})
 	check(t, err)
-	_, err = store.Allow(ctx, b.ID, key.ID, control.Permission{Read: true, Write: true, Owner: true})
+	_, err = store.Allow(ctx, b.ID, key.ID, catalog.Permission{Read: true, Write: true, Owner: true})
 	check(t, err)
 	return &cluster{srv.ClientURL(), conn, key}
 }

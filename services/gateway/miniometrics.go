@@ -11,6 +11,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/miniometrics"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -69,12 +70,12 @@ func (m *minioMetrics) answer(ctx context.Context, r *httpd.Request) *httpd.Resp
 }
 
 // reader is the key that signed a token, nil if none did.
-func (m *minioMetrics) reader(view *control.View, header string) *control.Key {
+func (m *minioMetrics) reader(view *control.View, header string) *catalog.Key {
 	raw, ok := strings.CutPrefix(header, "Bearer ")
 	if !ok {
 		return nil
 	}
-	var key *control.Key
+	var key *catalog.Key
 	var says jwt.RegisteredClaims
 	_, err := jwt.ParseWithClaims(raw, &says, func(*jwt.Token) (any, error) {
 		if key = view.Key(says.Subject); key == nil || key.Expired(m.now()) {
@@ -96,7 +97,7 @@ func (m *minioMetrics) now() time.Time {
 }
 
 // families are nil for a page that there is not.
-func (m *minioMetrics) families(ctx context.Context, page string, view *control.View, buckets []*control.Bucket) ([]*dto.MetricFamily, error) {
+func (m *minioMetrics) families(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
 	switch page {
 	case "cluster", "node", "bucket":
 	default:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -18,7 +19,7 @@ func TestMetricsAsMinIO(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	check(t, err)
-	other, _, err := store.CreateKey(t.Context(), control.Key{ID: "prometheus", Secret: "minio123", Name: "another"})
+	other, _, err := store.CreateKey(t.Context(), catalog.Key{ID: "prometheus", Secret: "minio123", Name: "another"})
 	check(t, err)
 	signed := func(secret, subject, issuer string, ends time.Duration) string {
 		token, err := jwt.NewWithClaims(jwt.SigningMethodHS512, jwt.RegisteredClaims{Subject: subject, Issuer: issuer, ExpiresAt: jwt.NewNumericDate(time.Now().Add(ends))}).SignedString([]byte(secret))

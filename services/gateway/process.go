@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
@@ -84,7 +84,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 			id.Node.K2VAddr = reachable(a, id.Node.Hostname)
 		}
 		id.Sealing = gw.SealBacklog(g, id.Node.ID)
-		id.Await = func(ctx context.Context, rev control.Revision) error { return gw.Await(ctx, p.Mirror, rev) }
+		id.Await = func(ctx context.Context, rev catalog.Revision) error { return gw.Await(ctx, p.Mirror, rev) }
 		id.Traffic = gw.Traffic
 		if err := p.Announce(g, id); err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
@@ -26,7 +27,7 @@ import (
 type pair struct {
 	*cluster
 	rows    metaapi.ItemRows
-	bucket  *control.Bucket
+	bucket  *catalog.Bucket
 	mirror  *control.Mirror
 	store   *control.Store
 	clients []*sdk.Client
@@ -60,7 +61,7 @@ func newPair(t *testing.T) *pair {
 // limit sets the bucket's quota and waits until it is in force.
 func (p *pair) limit(t *testing.T, objects, bytes *int64) {
 	t.Helper()
-	_, rev, err := p.store.UpdateBucket(t.Context(), p.bucket.ID, func(b *control.Bucket) error {
+	_, rev, err := p.store.UpdateBucket(t.Context(), p.bucket.ID, func(b *catalog.Bucket) error {
 		b.MaxObjects, b.MaxBytes = objects, bytes
 		return nil
 	})

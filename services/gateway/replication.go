@@ -7,7 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/replicator"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/replication"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
@@ -18,7 +18,7 @@ func (g *Gateway) newReplicator() *replicator.Replicator {
 	})
 }
 
-func (g *Gateway) replicationStatus(ctx context.Context, b *control.Bucket, r *control.Remote) (replication.Status, error) {
+func (g *Gateway) replicationStatus(ctx context.Context, b *catalog.Bucket, r *catalog.Remote) (replication.Status, error) {
 	return replication.Route{Rows: g.deps.Rows, Bucket: b.ID, Target: r.ID}.Status(ctx, r.Round)
 }
 

@@ -26,6 +26,7 @@ import (
 
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
@@ -63,9 +64,9 @@ func (c *cluster) set(t *testing.T, name string, website *setting.Website) {
 	t.Helper()
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	check(t, err)
-	b, _, err := store.CreateBucket(t.Context(), control.NewBucket{Name: name, Keys: map[string]control.Permission{c.key.ID: control.AllPermissions}})
+	b, _, err := store.CreateBucket(t.Context(), control.NewBucket{Name: name, Keys: map[string]catalog.Permission{c.key.ID: catalog.AllPermissions}})
 	check(t, err)
-	_, _, err = store.UpdateBucket(t.Context(), b.ID, func(b *control.Bucket) error { b.Website = website; return nil })
+	_, _, err = store.UpdateBucket(t.Context(), b.ID, func(b *catalog.Bucket) error { b.Website = website; return nil })
 	check(t, err)
 }
 
@@ -241,7 +242,7 @@ func TestTemporaryKeys(t *testing.T) {
 	// A provider that has nothing to say about somebody does not name a key without a name.
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	check(t, err)
-	_, _, err = store.UpdateKey(t.Context(), c.key.ID, func(k *control.Key) error { k.Name = ""; return nil })
+	_, _, err = store.UpdateKey(t.Context(), c.key.ID, func(k *catalog.Key) error { k.Name = ""; return nil })
 	check(t, err)
 	c.key.Name = ""
 	if got, err := in(idp.token(t, map[string]any{"aud": "hangar", "exp": hour, "policy": []string{""}})); err == nil || !strings.Contains(err.Error(), "AccessDenied") {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/meta"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -34,8 +34,8 @@ type fleet struct {
 	views []*fixedControl // of the nodes, then that of clients
 	ctx   context.Context
 	// layout is the one in force; only the driver changes it.
-	layout  control.Layout
-	publish []chan control.Layout
+	layout  catalog.Layout
+	publish []chan catalog.Layout
 }
 
 // newFleet starts n nodes, of which the first rf hold everything.
@@ -45,7 +45,7 @@ func newFleet(t *testing.T, n, rf int) *fleet {
 	f.conn = rpctest.Connect(t, f.nats, rpc.Options{})
 	var late sync.WaitGroup
 	for i := range n + 1 {
-		view, news := newControl(), make(chan control.Layout, 64)
+		view, news := newControl(), make(chan catalog.Layout, 64)
 		f.views, f.publish = append(f.views, view), append(f.publish, news)
 		late.Go(func() {
 			for l := range news {
@@ -78,7 +78,7 @@ func newFleet(t *testing.T, n, rf int) *fleet {
 	return f
 }
 
-func (f *fixedControl) apply(l *control.Layout) {
+func (f *fixedControl) apply(l *catalog.Layout) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	view := *f.view

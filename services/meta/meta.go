@@ -25,6 +25,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/transfer"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -308,7 +309,7 @@ func (s *Service) serve(g *lifecycle.Group, members *membership.Members, copier 
 // Await returns once this node has applied the control state of a revision, and
 // has finished the requests that it let in before: it then takes part no more in
 // anything that rests on an older one. Others' barriers rest on it.
-func (s *Service) Await(ctx context.Context, m *control.Mirror, rev control.Revision) error {
+func (s *Service) Await(ctx context.Context, m *control.Mirror, rev catalog.Revision) error {
 	if err := m.WaitRevision(ctx, rev); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -46,7 +47,7 @@ type fixedControl struct {
 
 func newControl() *fixedControl {
 	return &fixedControl{
-		view:    &control.View{Cluster: control.Cluster{ID: "test", PartitionBits: 4, ReplicationFactor: 1}},
+		view:    &control.View{Cluster: catalog.Cluster{ID: "test", PartitionBits: 4, ReplicationFactor: 1}},
 		changed: make(chan struct{}),
 	}
 }
@@ -67,7 +68,7 @@ func (f *fixedControl) set(ring *layout.Ring) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	view := *f.view
-	view.Layout = &control.Layout{Meta: *ring}
+	view.Layout = &catalog.Layout{Meta: *ring}
 	f.view = &view
 	close(f.changed)
 	f.changed = make(chan struct{})

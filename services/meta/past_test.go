@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/services/meta/internal/witness"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -56,7 +57,7 @@ func TestPast(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		v := &control.View{Layout: &control.Layout{Meta: layout.Ring{Nodes: []object.NodeID{other}}}, Ages: &control.Ages{Nodes: map[string]nodeapi.Age{}}}
+		v := &control.View{Layout: &catalog.Layout{Meta: layout.Ring{Nodes: []object.NodeID{other}}}, Ages: &catalog.Ages{Nodes: map[string]nodeapi.Age{}}}
 		if c.member {
 			v.Layout.Meta.Nodes = append(v.Layout.Meta.Nodes, node)
 		}

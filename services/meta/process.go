@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -87,7 +87,7 @@ func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 		served = true
 		id.Log = p.Telemetry.Logger
 		id.Failing, id.Age = s.Failing, s.Age
-		id.Await = func(ctx context.Context, rev control.Revision) error { return s.Await(ctx, p.Mirror, rev) }
+		id.Await = func(ctx context.Context, rev catalog.Revision) error { return s.Await(ctx, p.Mirror, rev) }
 		return p.Announce(g, id)
 	})
 	if anew || served && fault.Is(err, fault.Precondition) {

@@ -31,6 +31,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -349,7 +350,7 @@ func TestAStolenGatewayPasswordOpensLittle(t *testing.T) {
 	owner := g.as(t, "control")
 	store, err := control.OpenStore(t.Context(), owner.NATS(), control.StoreOptions{})
 	must(t, err)
-	_, _, err = store.CreateCluster(t.Context(), control.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
+	_, _, err = store.CreateCluster(t.Context(), catalog.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
 	must(t, err)
 	node := g.as(t, "meta")
 	ordered := make(chan string, 16)

@@ -6,7 +6,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/machines"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -18,12 +18,12 @@ func (s *server) runs(service string) bool {
 }
 
 // propose stages the roles of a machine that has joined, once: at the first start that gets so far.
-func (s *server) propose(ctx context.Context, adm *admin.Service, all []control.Role) error {
+func (s *server) propose(ctx context.Context, adm *admin.Service, all []catalog.Role) error {
 	part, unproposed := s.net.Part()
 	if !unproposed {
 		return nil
 	}
-	var roles []control.Role
+	var roles []catalog.Role
 	for _, r := range all {
 		if r.Witness = part.Witness && r.Service == machines.Blocks; part.Runs(r.Service) {
 			roles = append(roles, r)

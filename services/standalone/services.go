@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -149,12 +150,12 @@ func (s *server) admin(ctx context.Context, n conns, rows *metaclient.Client, co
 	if err != nil {
 		return nil, admin.Bootstrapped{}, fmt.Errorf("%s: %w", s.c.Dir, err)
 	}
-	role := func(node object.NodeID, service string) control.Role {
-		return control.Role{Node: node, Service: service, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes}
+	role := func(node object.NodeID, service string) catalog.Role {
+		return catalog.Role{Node: node, Service: service, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes}
 	}
 	in := admin.BootstrapInput{
 		Region: s.c.Region, ReplicationFactor: 1, Consistency: s.c.Consistency,
-		Roles:     []control.Role{role(n.meta.Node(), "meta"), role(n.blocks.Node(), "blocks")},
+		Roles:     []catalog.Role{role(n.meta.Node(), "meta"), role(n.blocks.Node(), "blocks")},
 		AccessKey: s.c.AccessKey, SecretKey: s.c.SecretKey, Bucket: s.c.Bucket,
 		Keep: s.keep(before), Kept: before.AccessKey,
 	}
@@ -182,7 +183,7 @@ func (s *server) meta(n conns) error {
 	}
 	id := identity("meta", s.c, n.meta, s.c.Meta.Dir)
 	id.Failing, id.Age, id.Log = m.Failing, m.Age, s.t.Logger
-	id.Await = func(ctx context.Context, rev control.Revision) error { return m.Await(ctx, s.mirror, rev) }
+	id.Await = func(ctx context.Context, rev catalog.Revision) error { return m.Await(ctx, s.mirror, rev) }
 	s.failing = append(s.failing, m.Failing)
 	return s.register(n.meta, id)
 }
@@ -232,7 +233,7 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 		s.c.Gateway.K2VAddr = bound(s.c.Gateway.K2VAddr, a)
 	}
 	id.Node.Seals, id.Sealing = s.seals, gw.SealBacklog(s.g, id.Node.ID)
-	id.Await = func(ctx context.Context, rev control.Revision) error { return gw.Await(ctx, s.mirror, rev) }
+	id.Await = func(ctx context.Context, rev catalog.Revision) error { return gw.Await(ctx, s.mirror, rev) }
 	id.Traffic = gw.Traffic
 	return s.register(n.gateway, id)
 }

@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -47,7 +48,7 @@ type Config struct {
 	Blocks  blocks.Config
 
 	Region      string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
-	Consistency control.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
+	Consistency catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
 	Zone        string              `env:"HANGAR_ZONE" envDefault:"local" desc:"Name of the one zone of a new cluster"`
 	AccessKey   string              `env:"HANGAR_DEFAULT_ACCESS_KEY" desc:"Access key to create if it does not exist; empty: the first start creates one with a random id"`
 	SecretKey   string              `env:"HANGAR_DEFAULT_SECRET_KEY" file:"true" desc:"Secret key of that access key. If you change it, the new one counts from the next start on, unless the key was renewed"`
@@ -162,18 +163,18 @@ func (c *Config) prepare(ctx context.Context) error {
 
 // validateBirth finds what is wrong with what a new cluster shall begin with.
 func (c *Config) validateBirth() error {
-	validID := control.ValidKeyID
+	validID := catalog.ValidKeyID
 	if c.Owned {
-		validID = control.ValidOwnerID
+		validID = catalog.ValidOwnerID
 	}
 	for _, v := range []struct {
 		name, value string
 		check       func(string) error
 	}{
-		{"HANGAR_REGION", c.Region, control.ValidRegion},
+		{"HANGAR_REGION", c.Region, catalog.ValidRegion},
 		{"HANGAR_DEFAULT_ACCESS_KEY", c.AccessKey, validID},
-		{"HANGAR_DEFAULT_SECRET_KEY", c.SecretKey, control.ValidSecret},
-		{"HANGAR_DEFAULT_BUCKET", c.Bucket, control.ValidBucketName},
+		{"HANGAR_DEFAULT_SECRET_KEY", c.SecretKey, catalog.ValidSecret},
+		{"HANGAR_DEFAULT_BUCKET", c.Bucket, catalog.ValidBucketName},
 	} {
 		if v.value == "" {
 			continue
@@ -324,8 +325,8 @@ func (s *server) connect(ctx context.Context, name string, node object.NodeID) (
 
 // keep writes down a key that is about to be made. The rest of what remember
 // knows follows once the server is reachable.
-func (s *server) keep(before datadir.Access) func(control.Key) error {
-	return func(k control.Key) error {
+func (s *server) keep(before datadir.Access) func(catalog.Key) error {
+	return func(k catalog.Key) error {
 		before.AccessKey, before.SecretKey, before.AdminToken = k.ID, k.Secret, s.c.Admin.Token
 		return datadir.WriteAccess(s.c.Dir, before)
 	}
@@ -389,7 +390,7 @@ func (s *server) away() (notices []string, err error) {
 		}
 		switch {
 		case !s.runs(x.service) || len(x.ring.Nodes) == 0 || slices.Contains(x.ring.Nodes, node):
-		case staged != nil && slices.ContainsFunc(staged.Changes, func(c control.RoleChange) bool { return c.Node == node && c.Role != nil }):
+		case staged != nil && slices.ContainsFunc(staged.Changes, func(c catalog.RoleChange) bool { return c.Node == node && c.Role != nil }):
 			notices = append(notices, fmt.Sprintf("%s stores nothing until its role is applied: see hangar layout preview", x.dir))
 		default:
 			notices = append(notices, fmt.Sprintf("%s holds nothing that is stored: if you lost its disk or it is not mounted, most requests fail. See hangar status", x.dir))

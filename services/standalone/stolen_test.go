@@ -18,6 +18,7 @@ import (
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/config"
@@ -84,11 +85,11 @@ func TestNoServiceWritesTheControlState(t *testing.T) {
 	owner := c.as(t, "control")
 	store, err := control.OpenStore(ctx, owner.NATS(), control.StoreOptions{Replicas: 3})
 	must(t, err)
-	_, _, err = store.CreateCluster(ctx, control.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
+	_, _, err = store.CreateCluster(ctx, catalog.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
 	must(t, err)
-	key, before, err := store.CreateKey(ctx, control.Key{Name: "kept"})
+	key, before, err := store.CreateKey(ctx, catalog.Key{Name: "kept"})
 	must(t, err)
-	gone, _, err := store.CreateKey(ctx, control.Key{Name: "gone"})
+	gone, _, err := store.CreateKey(ctx, catalog.Key{Name: "gone"})
 	must(t, err)
 	view := follow(t, &c.guarded)
 	must(t, view.WaitRevision(ctx, before))
@@ -115,7 +116,7 @@ func TestNoServiceWritesTheControlState(t *testing.T) {
 	if s := info.State; s.Consumers != 0 {
 		t.Errorf("%d consumers were made", s.Consumers)
 	}
-	_, after, err := store.CreateKey(ctx, control.Key{Name: "after"})
+	_, after, err := store.CreateKey(ctx, catalog.Key{Name: "after"})
 	must(t, err)
 	if after != before+1 {
 		t.Errorf("revision %d after %d", after, before)
@@ -132,13 +133,13 @@ func TestNoServiceWritesTheControlState(t *testing.T) {
 	again := follow(t, &c.guarded)
 	must(t, again.WaitRevision(ctx, after))
 	same(t, again.View(), key, gone)
-	_, last, err := store.CreateKey(ctx, control.Key{Name: "last"})
+	_, last, err := store.CreateKey(ctx, catalog.Key{Name: "last"})
 	must(t, err)
 	must(t, again.WaitRevision(ctx, last))
 	must(t, view.WaitRevision(ctx, last)) // the one that saw the restart
 }
 
-func same(t *testing.T, v *control.View, key, gone *control.Key) {
+func same(t *testing.T, v *control.View, key, gone *catalog.Key) {
 	t.Helper()
 	if k := v.Key(key.ID); v.Cluster.ID != "x" || k == nil || k.Secret != key.Secret || v.Key(gone.ID) != nil {
 		t.Errorf("the control state was changed: %+v %+v", v.Cluster, v.Keys())
@@ -253,7 +254,7 @@ func TestAKnownClusterIsNotMadeAnew(t *testing.T) {
 	old := newGuarded(t)
 	store, err := control.OpenStore(t.Context(), old.as(t, "control").NATS(), control.StoreOptions{})
 	must(t, err)
-	_, rev, err := store.CreateCluster(t.Context(), control.Cluster{ID: "x", Region: "old", ReplicationFactor: 1, PartitionBits: 3})
+	_, rev, err := store.CreateCluster(t.Context(), catalog.Cluster{ID: "x", Region: "old", ReplicationFactor: 1, PartitionBits: 3})
 	must(t, err)
 	before := follow(t, old)
 	must(t, before.WaitRevision(t.Context(), rev))

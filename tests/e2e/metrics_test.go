@@ -34,14 +34,14 @@ type metricKind struct {
 // rare are metrics that a sound cluster at rest does not show.
 var rare = map[string]metricKind{
 	"hangar_replication_copied_versions_total": {"counter", "`target`", "Versions that this process has copied to the target.", "for buckets that are replicated"},
-	"hangar_replication_sent_bytes_total": {"counter", "`target`", "Bytes of content that this process has sent to the target, repetitions included.", "for buckets that are replicated"},
-	"hangar_replication_failures_total": {"counter", "`target`", "Attempts of this process to reach the target, or to copy a version, that came to nothing.", "for buckets that are replicated"},
-	"hangar_replication_waiting_changes": {"gauge", "`target`", "Changes that the target has yet to get.", "for buckets that are replicated"},
-	"hangar_replication_behind_bytes": {"gauge", "`target`", "Content of the changes that the target has yet to get.", "for buckets that are replicated"},
-	"hangar_replication_behind_seconds": {"gauge", "`target`", "Age of the oldest change that the target has yet to get.", "for buckets that are replicated"},
-	"hangar_replication_uncompared_bytes": {"gauge", "`target`", "Content that a comparison or the first copy has yet to look at, at most.", "for buckets that are replicated"},
-	"hangar_replication_refused_changes": {"gauge", "`target`", "Changes that could not be copied to the target.", "for buckets that are replicated"},
-	"hangar_replication_blocked_buckets": {"gauge", "`target`", "Buckets of which nothing gets through to the target.", "for buckets that are replicated"},
+	"hangar_replication_sent_bytes_total":      {"counter", "`target`", "Bytes of content that this process has sent to the target, repetitions included.", "for buckets that are replicated"},
+	"hangar_replication_failures_total":        {"counter", "`target`", "Attempts of this process to reach the target, or to copy a version, that came to nothing.", "for buckets that are replicated"},
+	"hangar_replication_waiting_changes":       {"gauge", "`target`", "Changes that the target has yet to get.", "for buckets that are replicated"},
+	"hangar_replication_behind_bytes":          {"gauge", "`target`", "Content of the changes that the target has yet to get.", "for buckets that are replicated"},
+	"hangar_replication_behind_seconds":        {"gauge", "`target`", "Age of the oldest change that the target has yet to get.", "for buckets that are replicated"},
+	"hangar_replication_uncompared_bytes":      {"gauge", "`target`", "Content that a comparison or the first copy has yet to look at, at most.", "for buckets that are replicated"},
+	"hangar_replication_refused_changes":       {"gauge", "`target`", "Changes that could not be copied to the target.", "for buckets that are replicated"},
+	"hangar_replication_blocked_buckets":       {"gauge", "`target`", "Buckets of which nothing gets through to the target.", "for buckets that are replicated"},
 
 	"hangar_rpc_errors_total":                     {"counter", "`kind` `operation`", "Requests of other processes that failed here, by operation and kind of error.", "once one failed"},
 	"hangar_admin_layout_partitions":              {"gauge", "`service`", "Partitions that change hands.", "in the leader, during a change"},

@@ -3,7 +3,7 @@ package adminv2
 import (
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/plan"
 )
 
@@ -100,7 +100,7 @@ type PastVersion struct {
 	GatewayNodes int    `json:"gatewayNodes"`
 	// Extensions: when it was applied, what became of it, and its roles.
 	AppliedAt time.Time            `json:"appliedAt"`
-	Outcome   control.LayoutStatus `json:"outcome"`
+	Outcome   catalog.LayoutStatus `json:"outcome"`
 	Roles     []AssignedRole       `json:"roles"`
 }
 

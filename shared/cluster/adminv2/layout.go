@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/jsonschema-go/jsonschema"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // ZoneRedundancy is {"atLeast": n} or "maximum"; 0 stands for the latter.
@@ -59,7 +59,7 @@ type LayoutParameters struct {
 	// MetadataCopies is an extension: of rows, where they have more than Copies.
 	MetadataCopies int `json:"metadataCopies,omitempty" jsonschema:"how many copies there are of metadata, if more than of content. Left out of a change of copies: as many as of content, and one more beside a witness"`
 	// Consistency is an extension. It is not staged: it holds at once.
-	Consistency control.Consistency `json:"consistency,omitempty"`
+	Consistency catalog.Consistency `json:"consistency,omitempty"`
 }
 
 // LayoutRole is a role and what it makes of the node.

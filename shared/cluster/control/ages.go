@@ -3,15 +3,10 @@ package control
 import (
 	"context"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 )
-
-// Ages is how far the data of storage nodes had come when they were last heard, by
-// node id. A node whose data is younger holds an old copy of it.
-type Ages struct {
-	Nodes map[string]nodeapi.Age `json:"nodes"`
-}
 
 // Age is how far a node's data had come; 0 when nobody noted it.
 func (v *View) Age(node object.NodeID) nodeapi.Age {
@@ -23,8 +18,8 @@ func (v *View) Age(node object.NodeID) nodeapi.Age {
 
 // NoteAges raises the ages of nodes. Those without a role in the layout are
 // forgotten.
-func (s *Store) NoteAges(ctx context.Context, heard map[object.NodeID]nodeapi.Age, roles []Role) (Revision, error) {
-	_, rev, err := upsert(ctx, s, keyAges, func(a *Ages) error {
+func (s *Store) NoteAges(ctx context.Context, heard map[object.NodeID]nodeapi.Age, roles []catalog.Role) (catalog.Revision, error) {
+	_, rev, err := upsert(ctx, s, keyAges, func(a *catalog.Ages) error {
 		next, raised := map[string]nodeapi.Age{}, false
 		for _, r := range roles {
 			id := r.Node.String()
@@ -37,7 +32,7 @@ func (s *Store) NoteAges(ctx context.Context, heard map[object.NodeID]nodeapi.Ag
 			}
 		}
 		if !raised {
-			return errUnchanged
+			return catalog.ErrUnchanged
 		}
 		a.Nodes = next
 		return nil

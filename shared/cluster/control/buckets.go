@@ -6,22 +6,20 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// NoSuchBucket is the error for a bucket, by id or name, that does not exist.
-func NoSuchBucket(name string) error { return fault.Wrap(fault.NotFound, ErrNoSuchBucket, "%s", name) }
-
-func noSuchBucket(id object.BucketID) error { return NoSuchBucket(id.String()) }
+func noSuchBucket(id object.BucketID) error { return catalog.NoSuchBucket(id.String()) }
 
 // NewBucket is a bucket to create.
 type NewBucket struct {
 	// Name is its global alias; empty makes a bucket without one.
 	Name string
 	// Keys and what each may do.
-	Keys     map[string]Permission
+	Keys     map[string]catalog.Permission
 	Settings setting.Settings
 }
 
@@ -33,11 +31,11 @@ type NewBucket struct {
 // that of several creators exactly one succeeds. An id that any bucket ever had
 // is never given again: rows may be left under it. AlreadyExists: the name is
 // taken.
-func (s *Store) CreateBucket(ctx context.Context, in NewBucket) (*Bucket, Revision, error) {
-	b := &Bucket{ID: object.NewBucketID(), Created: time.Now().UTC(), Keys: in.Keys, Settings: in.Settings}
+func (s *Store) CreateBucket(ctx context.Context, in NewBucket) (*catalog.Bucket, catalog.Revision, error) {
+	b := &catalog.Bucket{ID: object.NewBucketID(), Created: time.Now().UTC(), Keys: in.Keys, Settings: in.Settings}
 	b.Guarded = b.Versioning != setting.Unversioned // from its first moment
 	if in.Name != "" {
-		if err := ValidBucketName(in.Name); err != nil {
+		if err := catalog.ValidBucketName(in.Name); err != nil {
 			return nil, 0, err
 		}
 		id, err := s.reserve(ctx, in.Name, b.ID)
@@ -54,7 +52,7 @@ func (s *Store) CreateBucket(ctx context.Context, in NewBucket) (*Bucket, Revisi
 		return b, rev, err
 	}
 	// AddAlias may have taken a reservation for an alias of nothing.
-	if a, _, err := load[Alias](ctx, s, keyOfAlias(in.Name)); err != nil {
+	if a, _, err := load[catalog.Alias](ctx, s, keyOfAlias(in.Name)); err != nil {
 		return nil, 0, fault.Wrap(fault.Indeterminate, err, "create bucket %q", in.Name)
 	} else if a == nil || a.Bucket != b.ID {
 		if _, err := s.remove(ctx, keyOfBucket(b.ID), rev); err != nil {
@@ -66,29 +64,29 @@ func (s *Store) CreateBucket(ctx context.Context, in NewBucket) (*Bucket, Revisi
 }
 
 func nameTaken(name string) error {
-	return fault.Wrap(fault.AlreadyExists, ErrNameTaken, "%q", name)
+	return fault.Wrap(fault.AlreadyExists, catalog.ErrNameTaken, "%q", name)
 }
 
 // reserve makes name an alias of id, or returns the id that it is already
 // reserved for.
 func (s *Store) reserve(ctx context.Context, name string, id object.BucketID) (object.BucketID, error) {
 	for try := 0; ; try++ {
-		a, rev, err := load[Alias](ctx, s, keyOfAlias(name))
+		a, rev, err := load[catalog.Alias](ctx, s, keyOfAlias(name))
 		if err != nil {
 			return id, err
 		}
 		if a != nil {
-			b, was, err := load[Bucket](ctx, s, keyOfBucket(a.Bucket))
+			b, was, err := load[catalog.Bucket](ctx, s, keyOfBucket(a.Bucket))
 			switch {
 			case err != nil:
 				return id, err
 			case b == nil && was == 0:
 				return a.Bucket, nil
-			case b != nil && b.State != BucketDeleted:
+			case b != nil && b.State != catalog.BucketDeleted:
 				return id, nameTaken(name)
 			}
 		}
-		_, err = s.put(ctx, keyOfAlias(name), Alias{Bucket: id}, rev)
+		_, err = s.put(ctx, keyOfAlias(name), catalog.Alias{Bucket: id}, rev)
 		if !fault.Is(err, fault.Conflict) || try == casAttempts {
 			return id, err
 		}
@@ -98,7 +96,7 @@ func (s *Store) reserve(ctx context.Context, name string, id object.BucketID) (o
 // WasBucket reports whether a bucket had this name and it has been taken away, or
 // the bucket been deleted.
 func (s *Store) WasBucket(ctx context.Context, name string) (bool, error) {
-	a, rev, err := load[Alias](ctx, s, keyOfAlias(name))
+	a, rev, err := load[catalog.Alias](ctx, s, keyOfAlias(name))
 	if err != nil || a == nil && rev > 0 {
 		return rev > 0, err
 	}
@@ -106,24 +104,24 @@ func (s *Store) WasBucket(ctx context.Context, name string) (bool, error) {
 		d, err := s.defaults(ctx)
 		return slices.Contains(d.Buckets, name), err
 	}
-	b, rev, err := load[Bucket](ctx, s, keyOfBucket(a.Bucket))
-	return rev > 0 && (b == nil || b.State == BucketDeleted), err
+	b, rev, err := load[catalog.Bucket](ctx, s, keyOfBucket(a.Bucket))
+	return rev > 0 && (b == nil || b.State == catalog.BucketDeleted), err
 }
 
 // Bucket reads a bucket's record for a decision. NotFound also when it is
 // deleted.
-func (s *Store) Bucket(ctx context.Context, id object.BucketID) (*Bucket, Revision, error) {
-	b, rev, err := load[Bucket](ctx, s, keyOfBucket(id))
-	if err == nil && (b == nil || b.State == BucketDeleted) {
+func (s *Store) Bucket(ctx context.Context, id object.BucketID) (*catalog.Bucket, catalog.Revision, error) {
+	b, rev, err := load[catalog.Bucket](ctx, s, keyOfBucket(id))
+	if err == nil && (b == nil || b.State == catalog.BucketDeleted) {
 		return nil, 0, noSuchBucket(id)
 	}
 	return b, rev, err
 }
 
 // UpdateBucket applies change to a bucket that is not deleted.
-func (s *Store) UpdateBucket(ctx context.Context, id object.BucketID, change func(*Bucket) error) (*Bucket, Revision, error) {
-	return modify(ctx, s, keyOfBucket(id), noSuchBucket(id), func(b *Bucket) error {
-		if b.State == BucketDeleted {
+func (s *Store) UpdateBucket(ctx context.Context, id object.BucketID, change func(*catalog.Bucket) error) (*catalog.Bucket, catalog.Revision, error) {
+	return modify(ctx, s, keyOfBucket(id), noSuchBucket(id), func(b *catalog.Bucket) error {
+		if b.State == catalog.BucketDeleted {
 			return noSuchBucket(id)
 		}
 		return change(b)
@@ -131,18 +129,18 @@ func (s *Store) UpdateBucket(ctx context.Context, id object.BucketID, change fun
 }
 
 // Allow gives a key rights on a bucket, in addition to those it has.
-func (s *Store) Allow(ctx context.Context, id object.BucketID, keyID string, p Permission) (Revision, error) {
+func (s *Store) Allow(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (catalog.Revision, error) {
 	if _, err := s.Key(ctx, keyID); err != nil {
 		return 0, err
 	}
-	rev, err := s.permit(ctx, id, keyID, func(have Permission) Permission { return have.With(p) })
+	rev, err := s.permit(ctx, id, keyID, func(have catalog.Permission) catalog.Permission { return have.With(p) })
 	if err != nil {
 		return 0, err
 	}
 	// A deletion of the key that ran meanwhile may have missed this bucket.
 	switch _, err := s.Key(ctx, keyID); {
-	case errors.Is(err, ErrNoSuchKey):
-		if _, e := s.permit(ctx, id, keyID, func(Permission) Permission { return Permission{} }); e != nil {
+	case errors.Is(err, catalog.ErrNoSuchKey):
+		if _, e := s.permit(ctx, id, keyID, func(catalog.Permission) catalog.Permission { return catalog.Permission{} }); e != nil {
 			return 0, e
 		}
 		return 0, err
@@ -153,22 +151,22 @@ func (s *Store) Allow(ctx context.Context, id object.BucketID, keyID string, p P
 }
 
 // Deny takes rights on a bucket from a key.
-func (s *Store) Deny(ctx context.Context, id object.BucketID, keyID string, p Permission) (Revision, error) {
-	return s.permit(ctx, id, keyID, func(have Permission) Permission { return have.Without(p) })
+func (s *Store) Deny(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (catalog.Revision, error) {
+	return s.permit(ctx, id, keyID, func(have catalog.Permission) catalog.Permission { return have.Without(p) })
 }
 
-func (s *Store) permit(ctx context.Context, id object.BucketID, keyID string, change func(Permission) Permission) (Revision, error) {
-	_, rev, err := s.UpdateBucket(ctx, id, func(b *Bucket) error {
+func (s *Store) permit(ctx context.Context, id object.BucketID, keyID string, change func(catalog.Permission) catalog.Permission) (catalog.Revision, error) {
+	_, rev, err := s.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		was, had := b.Keys[keyID]
 		next := change(was)
 		switch {
-		case next == Permission{} && !had, had && next == was:
-			return errUnchanged
-		case next == Permission{}:
+		case next == catalog.Permission{} && !had, had && next == was:
+			return catalog.ErrUnchanged
+		case next == catalog.Permission{}:
 			delete(b.Keys, keyID)
 			return nil
 		case b.Keys == nil:
-			b.Keys = map[string]Permission{}
+			b.Keys = map[string]catalog.Permission{}
 		}
 		b.Keys[keyID] = next
 		return nil
@@ -178,15 +176,15 @@ func (s *Store) permit(ctx context.Context, id object.BucketID, keyID string, ch
 
 // AddAlias gives a bucket one more global name. AlreadyExists: another bucket
 // has it.
-func (s *Store) AddAlias(ctx context.Context, id object.BucketID, name string) (Revision, error) {
-	if err := ValidBucketName(name); err != nil {
+func (s *Store) AddAlias(ctx context.Context, id object.BucketID, name string) (catalog.Revision, error) {
+	if err := catalog.ValidBucketName(name); err != nil {
 		return 0, err
 	}
 	for try := 0; ; try++ {
 		if _, _, err := s.Bucket(ctx, id); err != nil {
 			return 0, err
 		}
-		a, rev, err := load[Alias](ctx, s, keyOfAlias(name))
+		a, rev, err := load[catalog.Alias](ctx, s, keyOfAlias(name))
 		if err != nil {
 			return 0, err
 		}
@@ -200,7 +198,7 @@ func (s *Store) AddAlias(ctx context.Context, id object.BucketID, name string) (
 				return 0, err
 			}
 		}
-		rev, err = s.put(ctx, keyOfAlias(name), Alias{Bucket: id}, rev)
+		rev, err = s.put(ctx, keyOfAlias(name), catalog.Alias{Bucket: id}, rev)
 		if err == nil {
 			return rev, s.keepAlias(ctx, id, name, rev)
 		}
@@ -212,7 +210,7 @@ func (s *Store) AddAlias(ctx context.Context, id object.BucketID, name string) (
 
 // keepAlias takes a new alias back if the bucket was deleted meanwhile: the
 // deletion may have missed it.
-func (s *Store) keepAlias(ctx context.Context, id object.BucketID, name string, rev Revision) error {
+func (s *Store) keepAlias(ctx context.Context, id object.BucketID, name string, rev catalog.Revision) error {
 	_, _, gone := s.Bucket(ctx, id)
 	if !fault.Is(gone, fault.NotFound) {
 		return gone
@@ -224,12 +222,12 @@ func (s *Store) keepAlias(ctx context.Context, id object.BucketID, name string, 
 }
 
 // RemoveAlias takes a global name from a bucket. NotFound: it has no such name.
-func (s *Store) RemoveAlias(ctx context.Context, id object.BucketID, name string) (Revision, error) {
-	if err := ValidBucketName(name); err != nil {
+func (s *Store) RemoveAlias(ctx context.Context, id object.BucketID, name string) (catalog.Revision, error) {
+	if err := catalog.ValidBucketName(name); err != nil {
 		return 0, err
 	}
 	for try := 0; ; try++ {
-		a, rev, err := load[Alias](ctx, s, keyOfAlias(name))
+		a, rev, err := load[catalog.Alias](ctx, s, keyOfAlias(name))
 		if err != nil {
 			return 0, err
 		}
@@ -244,17 +242,17 @@ func (s *Store) RemoveAlias(ctx context.Context, id object.BucketID, name string
 }
 
 // AddLocalAlias gives a bucket a name that only one key knows.
-func (s *Store) AddLocalAlias(ctx context.Context, id object.BucketID, keyID, name string) (Revision, error) {
-	if err := ValidBucketName(name); err != nil {
+func (s *Store) AddLocalAlias(ctx context.Context, id object.BucketID, keyID, name string) (catalog.Revision, error) {
+	if err := catalog.ValidBucketName(name); err != nil {
 		return 0, err
 	}
 	if _, _, err := s.Bucket(ctx, id); err != nil {
 		return 0, err
 	}
-	_, rev, err := s.UpdateKey(ctx, keyID, func(k *Key) error {
+	_, rev, err := s.UpdateKey(ctx, keyID, func(k *catalog.Key) error {
 		have, ok := k.Aliases[name]
 		if ok && have == id {
-			return errUnchanged
+			return catalog.ErrUnchanged
 		}
 		if ok {
 			if _, _, err := s.Bucket(ctx, have); err == nil {
@@ -273,8 +271,8 @@ func (s *Store) AddLocalAlias(ctx context.Context, id object.BucketID, keyID, na
 }
 
 // RemoveLocalAlias takes a key's own name for a bucket away.
-func (s *Store) RemoveLocalAlias(ctx context.Context, id object.BucketID, keyID, name string) (Revision, error) {
-	_, rev, err := s.UpdateKey(ctx, keyID, func(k *Key) error {
+func (s *Store) RemoveLocalAlias(ctx context.Context, id object.BucketID, keyID, name string) (catalog.Revision, error) {
+	_, rev, err := s.UpdateKey(ctx, keyID, func(k *catalog.Key) error {
 		if have, ok := k.Aliases[name]; !ok || have != id {
 			return fault.New(fault.NotFound, "key %s has no alias %q of bucket %s", keyID, name, id)
 		}

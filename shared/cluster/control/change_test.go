@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -15,35 +16,35 @@ import (
 
 func nodeID(b byte) (n object.NodeID) { n[0] = b; return n }
 
-func role(service string, b byte) Role {
-	return Role{Node: nodeID(b), Service: service, Zone: "z", CapacityBytes: 1 << 30}
+func role(service string, b byte) catalog.Role {
+	return catalog.Role{Node: nodeID(b), Service: service, Zone: "z", CapacityBytes: 1 << 30}
 }
 
 // placement puts two partitions of each service on one node each.
-func placement(meta, blocks [2]byte) Placement {
+func placement(meta, blocks [2]byte) catalog.Placement {
 	a := func(on [2]byte) layout.Assignment {
 		return layout.Assignment{Nodes: []object.NodeID{nodeID(on[0]), nodeID(on[1])}, Assign: [][]uint16{{0}, {1}}}
 	}
-	p := Placement{Bits: 1, Meta: a(meta), Blocks: a(blocks)}
+	p := catalog.Placement{Bits: 1, Meta: a(meta), Blocks: a(blocks)}
 	for _, b := range meta {
-		p.Roles = append(p.Roles, role(ServiceMeta, b))
+		p.Roles = append(p.Roles, role(catalog.ServiceMeta, b))
 	}
 	for _, b := range blocks {
-		p.Roles = append(p.Roles, role(ServiceBlocks, b))
+		p.Roles = append(p.Roles, role(catalog.ServiceBlocks, b))
 	}
-	sortRoles(p.Roles)
+	catalog.SortRoles(p.Roles)
 	return p
 }
 
-func begin(t *testing.T, l Layout, p Placement) Layout {
+func begin(t *testing.T, l catalog.Layout, p catalog.Placement) catalog.Layout {
 	t.Helper()
-	return must[Layout](t)(l.Begin(p, time.Unix(1, 0)))
+	return must[catalog.Layout](t)(l.Begin(p, time.Unix(1, 0)))
 }
 
 var bothLows = map[layout.Partition]register.Tag{0: {Time: 7}, 1: {}}
 
 func TestBegin(t *testing.T) {
-	born := begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
+	born := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
 	if born.Version != 1 || born.Joint() || born.Change != nil || born.Meta.Epoch != 1 || born.Blocks.Epoch != 1 {
 		t.Errorf("first layout %+v", born)
 	}
@@ -71,7 +72,7 @@ func TestBegin(t *testing.T) {
 // TestSplitPartitions: more partitions make a change even where nothing moves, low marks go
 // to all parts, and there is no way back.
 func TestSplitPartitions(t *testing.T) {
-	l := begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
+	l := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
 	l.MetaLows = map[layout.Partition]register.Tag{1: {Time: 5}}
 	more := placement([2]byte{1, 2}, [2]byte{3, 4})
 	more.Meta.Assign = [][]uint16{{0}, {0}, {1}, {1}}
@@ -92,8 +93,8 @@ func TestSplitPartitions(t *testing.T) {
 
 // TestReplace: one node goes where another was, and nothing else moves.
 func TestReplace(t *testing.T) {
-	l := begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
-	next := must[Layout](t)(l.Replace(nodeID(2), nodeID(5), time.Unix(1, 0)))
+	l := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
+	next := must[catalog.Layout](t)(l.Replace(nodeID(2), nodeID(5), time.Unix(1, 0)))
 	want := begin(t, l, placement([2]byte{1, 5}, [2]byte{3, 4}))
 	if d := cmp.Diff(want, next); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
@@ -104,12 +105,12 @@ func TestReplace(t *testing.T) {
 }
 
 func TestLows(t *testing.T) {
-	l := begin(t, begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4})), placement([2]byte{1, 5}, [2]byte{3, 4}))
+	l := begin(t, begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4})), placement([2]byte{1, 5}, [2]byte{3, 4}))
 	l.MetaLows = map[layout.Partition]register.Tag{0: {Time: 3}, 1: {Time: 5}}
 	if err := l.TakeLows(2, map[layout.Partition]register.Tag{0: {Time: 7}}); !fault.Is(err, fault.Invalid) {
 		t.Errorf("with a partition missing: %v", err)
 	}
-	if err := l.TakeLows(1, bothLows); err != errUnchanged { //nolint:errorlint // the very value
+	if err := l.TakeLows(1, bothLows); err != catalog.ErrUnchanged { //nolint:errorlint // the very value
 		t.Errorf("of an epoch that is over: %v", err)
 	}
 	if err := l.TakeLows(2, bothLows); err != nil {
@@ -120,35 +121,35 @@ func TestLows(t *testing.T) {
 		t.Errorf("epoch %d, lows (-want +got):\n%s", l.MetaLowsEpoch, d)
 	}
 	higher := map[layout.Partition]register.Tag{0: {Time: 9}, 1: {Time: 9}}
-	if err := l.TakeLows(2, higher); err != errUnchanged { //nolint:errorlint // the very value
+	if err := l.TakeLows(2, higher); err != catalog.ErrUnchanged { //nolint:errorlint // the very value
 		t.Errorf("a second time: %v", err)
 	}
 }
 
 func TestEndRing(t *testing.T) {
-	l := begin(t, begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4})), placement([2]byte{1, 5}, [2]byte{6, 4}))
-	if err := l.EndRing(ServiceMeta, 2); !fault.Is(err, fault.Conflict) {
+	l := begin(t, begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4})), placement([2]byte{1, 5}, [2]byte{6, 4}))
+	if err := l.EndRing(catalog.ServiceMeta, 2); !fault.Is(err, fault.Conflict) {
 		t.Errorf("without low marks: %v", err)
 	}
 	if err := l.TakeLows(2, bothLows); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.EndRing(ServiceMeta, 1); err != errUnchanged { //nolint:errorlint // the very value
+	if err := l.EndRing(catalog.ServiceMeta, 1); err != catalog.ErrUnchanged { //nolint:errorlint // the very value
 		t.Errorf("of another epoch: %v", err)
 	}
-	if err := l.EndRing(ServiceMeta, 2); err != nil || l.Meta.Joint() || l.Change == nil {
+	if err := l.EndRing(catalog.ServiceMeta, 2); err != nil || l.Meta.Joint() || l.Change == nil {
 		t.Fatalf("one of two: %v, %+v", err, l)
 	}
-	if err := l.EndRing(ServiceMeta, 3); err != errUnchanged { //nolint:errorlint // the very value
+	if err := l.EndRing(catalog.ServiceMeta, 3); err != catalog.ErrUnchanged { //nolint:errorlint // the very value
 		t.Errorf("at rest: %v", err)
 	}
-	if err := l.EndRing(ServiceBlocks, 2); err != nil || l.Joint() || l.Change != nil || l.Blocks.Epoch != 3 {
+	if err := l.EndRing(catalog.ServiceBlocks, 2); err != nil || l.Joint() || l.Change != nil || l.Blocks.Epoch != 3 {
 		t.Fatalf("the last: %v, %+v", err, l)
 	}
 }
 
 func TestAbort(t *testing.T) {
-	born := begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
+	born := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
 	to := placement([2]byte{1, 5}, [2]byte{6, 4})
 	to.ZoneRedundancy = 2
 	l := begin(t, born, to)
@@ -174,7 +175,7 @@ func TestAbort(t *testing.T) {
 	if err := l.TakeLows(2, bothLows); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.EndRing(ServiceMeta, 2); err != nil {
+	if err := l.EndRing(catalog.ServiceMeta, 2); err != nil {
 		t.Fatal(err)
 	}
 	ended := l.Meta
@@ -191,7 +192,7 @@ func TestAbort(t *testing.T) {
 }
 
 func TestSkip(t *testing.T) {
-	l := begin(t, begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4})), placement([2]byte{1, 2}, [2]byte{6, 4}))
+	l := begin(t, begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4})), placement([2]byte{1, 2}, [2]byte{6, 4}))
 	if err := l.Skip(1, []object.NodeID{nodeID(6)}); !fault.Is(err, fault.Conflict) {
 		t.Errorf("for another version: %v", err)
 	}
@@ -201,92 +202,24 @@ func TestSkip(t *testing.T) {
 	if d := cmp.Diff([]object.NodeID{nodeID(2), nodeID(6)}, l.Change.Skip); d != "" {
 		t.Errorf("skipped (-want +got):\n%s", d)
 	}
-	if err := l.Skip(2, []object.NodeID{nodeID(6)}); err != errUnchanged { //nolint:errorlint // the very value
+	if err := l.Skip(2, []object.NodeID{nodeID(6)}); err != catalog.ErrUnchanged { //nolint:errorlint // the very value
 		t.Errorf("again: %v", err)
-	}
-}
-
-func TestHistory(t *testing.T) {
-	var h History
-	note := func(l Layout, want ...LayoutStatus) {
-		t.Helper()
-		_ = h.note(&l, time.Unix(int64(l.Version), 0))
-		var got []LayoutStatus
-		for _, p := range h.Layouts {
-			got = append(got, p.Status)
-		}
-		if d := cmp.Diff(want, got); d != "" {
-			t.Errorf("after version %d (-want +got):\n%s", l.Version, d)
-		}
-		if err := h.note(&l, time.Now()); err != errUnchanged { //nolint:errorlint // the very value
-			t.Errorf("version %d again: %v", l.Version, err)
-		}
-	}
-	note(Layout{Version: 1}, LayoutCurrent)
-	note(Layout{Version: 2, Change: &Change{}}, LayoutHistorical, LayoutChanging)
-	note(Layout{Version: 2}, LayoutHistorical, LayoutCurrent)
-	note(Layout{Version: 2, Change: &Change{}}, LayoutHistorical, LayoutCurrent) // old news
-	note(Layout{Version: 3, Change: &Change{}}, LayoutHistorical, LayoutHistorical, LayoutChanging)
-	note(Layout{Version: 4, AbortedVersion: 3}, LayoutHistorical, LayoutHistorical, LayoutAborted, LayoutCurrent)
-	note(Layout{Version: 5, AbortedVersion: 3}, LayoutHistorical, LayoutHistorical, LayoutAborted, LayoutHistorical, LayoutCurrent)
-	note(Layout{Version: 1}, LayoutHistorical, LayoutHistorical, LayoutAborted, LayoutHistorical, LayoutCurrent)
-	for v := range uint64(20) {
-		_ = h.note(&Layout{Version: 6 + v}, time.Now())
-	}
-	if len(h.Layouts) != maxHistory || h.Layouts[maxHistory-1].Version != 25 {
-		t.Errorf("%d layouts remembered", len(h.Layouts))
-	}
-	_ = h.note(&Layout{Version: 26, Roles: make([]Role, maxHistoryRoles)}, time.Now())
-	if len(h.Layouts) != 10 {
-		t.Errorf("%d layouts within the bound of roles", len(h.Layouts))
-	}
-	_ = h.note(&Layout{Version: 27, Roles: make([]Role, 1)}, time.Now())
-	if len(h.Layouts) != 1 {
-		t.Errorf("%d layouts beyond the bound of roles", len(h.Layouts))
-	}
-}
-
-func TestTheLeaseMovesOnWhenItsHolderFallsSilent(t *testing.T) {
-	a, b := Candidate{Holder: "a"}, Candidate{Holder: "b"}
-	at := func(s int) time.Time { return time.Unix(1000+int64(s), 0) }
-	held := a.Consider(at(0), nil, 0)
-	if held == nil || held.Holder != "a" {
-		t.Fatalf("a free lease: %+v", held)
-	}
-	// b's clock is far from a's, and only its own waiting counts.
-	expiry := int(LeaseExpiry / time.Second)
-	steps := []struct {
-		at   int
-		rev  Revision
-		want bool
-	}{
-		{9000, 5, false}, {9000 + expiry - 1, 5, false},
-		{9000 + expiry, 6, false}, // renewed
-		{9000 + 2*expiry - 1, 6, false}, {9000 + 2*expiry, 6, true},
-	}
-	for _, s := range steps {
-		if got := b.Consider(at(s.at), held, s.rev); (got != nil) != s.want {
-			t.Errorf("after %d s at revision %d: %+v", s.at, s.rev, got)
-		}
-	}
-	if got := a.Consider(at(1), held, 6); got == nil || got.Beat != held.Beat+1 {
-		t.Errorf("renewal: %+v", got)
 	}
 }
 
 func TestLeaseOverNATS(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
-	first, second := &Candidate{Holder: "1", Node: nodeID(1)}, &Candidate{Holder: "2", Node: nodeID(2)}
+	first, second := &catalog.Candidate{Holder: "1", Node: nodeID(1)}, &catalog.Candidate{Holder: "2", Node: nodeID(2)}
 	for _, c := range []struct {
-		who  *Candidate
+		who  *catalog.Candidate
 		want bool
 	}{{first, true}, {second, false}, {first, true}, {second, false}} {
 		if held := must[bool](t)(s.TryLease(ctx(t), c.who)); held != c.want {
 			t.Fatalf("candidate %s holds it: %v", c.who.Holder, held)
 		}
 	}
-	for _, c := range []*Candidate{second, first} { // what is not held is not given up
+	for _, c := range []*catalog.Candidate{second, first} { // what is not held is not given up
 		if err := s.ReleaseLease(ctx(t), c); err != nil {
 			t.Fatal(err)
 		}
@@ -301,8 +234,8 @@ func TestLeaseOverNATS(t *testing.T) {
 func TestTwoDriversAtOnce(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	born := begin(t, Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
-	rev := must[Revision](t)(s.ApplyLayout(ctx(t), born, 0, 0))
+	born := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
+	rev := must[catalog.Revision](t)(s.ApplyLayout(ctx(t), born, 0, 0))
 	if _, _, err := s.AbortChange(ctx(t), 1); !fault.Is(err, fault.Conflict) {
 		t.Errorf("abort at rest: %v", err)
 	}
@@ -338,7 +271,7 @@ func TestTwoDriversAtOnce(t *testing.T) {
 		if _, _, err := s.SkipNodes(ctx(t), 2, []object.NodeID{nodeID(6)}, nil); err != nil && !fault.Is(err, fault.Conflict) {
 			return err
 		}
-		for _, service := range StorageServices {
+		for _, service := range catalog.StorageServices {
 			if _, _, err := s.EndRing(ctx(t), service, 2); err != nil {
 				return err
 			}
@@ -354,7 +287,7 @@ func TestTwoDriversAtOnce(t *testing.T) {
 	if l := v.Layout; l.Change != nil || l.Meta.Epoch != 3 || l.Blocks.Epoch != 3 || l.MetaLowsEpoch != 2 || l.MetaLows[0].IsZero() {
 		t.Errorf("layout %+v", l)
 	}
-	if h := v.History; h == nil || len(h.Layouts) != 1 || h.Layouts[0].Status != LayoutCurrent {
+	if h := v.History; h == nil || len(h.Layouts) != 1 || h.Layouts[0].Status != catalog.LayoutCurrent {
 		t.Errorf("history %+v", h)
 	}
 }

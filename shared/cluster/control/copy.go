@@ -14,6 +14,7 @@ import (
 	"os"
 	"strconv"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -21,7 +22,7 @@ import (
 // Copy is an export that was read and verified.
 type Copy struct {
 	File     string // where it was read; may be empty
-	Revision Revision
+	Revision catalog.Revision
 	Cluster  string // id of the cluster that it is of; empty when it has none
 	state    *state
 	whole    bool // see readExport
@@ -88,7 +89,7 @@ func readCopy(r io.Reader) (*Copy, error) {
 // Newest names the export of the highest revision. Files that do not exist are
 // passed over, unless none does. One that cannot be read is an error: it may be the
 // newest. So are copies of several clusters, Invalid: nobody knows which is meant.
-func Newest(files []string) (newest string, revision Revision, err error) {
+func Newest(files []string) (newest string, revision catalog.Revision, err error) {
 	of, by := "", ""
 	for _, name := range files {
 		head, err := readHeaderOf(name)
@@ -127,7 +128,7 @@ func readHeaderOf(name string) (exportHeader, error) {
 		if l.Key != keyCluster {
 			return
 		}
-		if c, err := decodeRecord[Cluster](l.Value); err == nil {
+		if c, err := decodeRecord[catalog.Cluster](l.Value); err == nil {
 			cluster = c.ID
 		}
 	})

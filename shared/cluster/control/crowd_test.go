@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -24,14 +25,14 @@ import (
 func crowd(n int) iter.Seq2[string, any] {
 	made := time.Date(2026, 1, 2, 3, 4, 5, 123456789, time.UTC)
 	return func(yield func(string, any) bool) {
-		if !yield(keyCluster, Cluster{ID: "crowd", Region: "r", ReplicationFactor: 1, PartitionBits: 8}) {
+		if !yield(keyCluster, catalog.Cluster{ID: "crowd", Region: "r", ReplicationFactor: 1, PartitionBits: 8}) {
 			return
 		}
 		for i := range n {
-			b := Bucket{ID: object.NewBucketID(), Created: made.Add(time.Duration(i) * time.Second)}
-			k := Key{ID: NewKeyID(), Name: fmt.Sprint("user ", i), Secret: NewSecret(), Created: b.Created}
-			ok := yield(keyOfKey(k.ID), k) && yield(keyOfAlias(fmt.Sprint("bucket-", i)), Alias{b.ID}) && yield(keyOfBucket(b.ID), b)
-			if b.Keys = map[string]Permission{k.ID: AllPermissions}; !ok || !yield(keyOfBucket(b.ID), b) {
+			b := catalog.Bucket{ID: object.NewBucketID(), Created: made.Add(time.Duration(i) * time.Second)}
+			k := catalog.Key{ID: catalog.NewKeyID(), Name: fmt.Sprint("user ", i), Secret: catalog.NewSecret(), Created: b.Created}
+			ok := yield(keyOfKey(k.ID), k) && yield(keyOfAlias(fmt.Sprint("bucket-", i)), catalog.Alias{Bucket: b.ID}) && yield(keyOfBucket(b.ID), b)
+			if b.Keys = map[string]catalog.Permission{k.ID: catalog.AllPermissions}; !ok || !yield(keyOfBucket(b.ID), b) {
 				return
 			}
 		}
@@ -61,7 +62,7 @@ func TestAChangeCostsWhatItIs(t *testing.T) {
 	}
 	var made []string
 	for range changes {
-		k, rev, err := s.CreateKey(ctx(t), Key{})
+		k, rev, err := s.CreateKey(ctx(t), catalog.Key{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +113,7 @@ func TestAStartFromACopyNoticesWhatIsMissing(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	kept, _ := b.born(s, m, "one")
-	if _, _, err := s.CreateKey(ctx(t), Key{Name: "last"}); err != nil {
+	if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "last"}); err != nil {
 		t.Fatal(err)
 	}
 	b.sync(s, m)
@@ -193,7 +194,7 @@ func BenchmarkCrowd(b *testing.B) {
 			began := time.Now()
 			const changes = 100
 			for range changes {
-				_, rev, err := s.CreateKey(ctx(b), Key{})
+				_, rev, err := s.CreateKey(ctx(b), catalog.Key{})
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -225,7 +226,7 @@ func BenchmarkChange(b *testing.B) {
 			s.complete = s.revision
 			v := s.snapshot(emptyView())
 			bucket := v.BucketIDs()[n/2]
-			record := must[[]byte](b)(encodeRecord(Alias{bucket}))
+			record := must[[]byte](b)(encodeRecord(catalog.Alias{Bucket: bucket}))
 			for i := 0; b.Loop(); i++ {
 				name := fmt.Sprint("new-", i%1000)
 				s.apply(keyOfAlias(name), record, false, s.revision+1)

@@ -3,6 +3,8 @@ package control
 import (
 	"context"
 	"slices"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // Defaults are the keys and buckets that a start was told of and has made, or found.
@@ -26,7 +28,7 @@ func (s *Store) NoteDefaults(ctx context.Context, key, bucket string) error {
 			}
 		}
 		if known {
-			return errUnchanged
+			return catalog.ErrUnchanged
 		}
 		return nil
 	})

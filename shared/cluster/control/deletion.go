@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -24,19 +25,19 @@ type Mark struct {
 	// Since is the StateSince of the bucket's record.
 	Since time.Time
 	// Revision is what every process must know before the bucket is looked into.
-	Revision Revision
+	Revision catalog.Revision
 }
 
 // MarkDeleting begins a deletion. Conflict: one is under way.
 func (s *Store) MarkDeleting(ctx context.Context, id object.BucketID, now time.Time) (Mark, error) {
-	b, rev, err := s.UpdateBucket(ctx, id, func(b *Bucket) error {
-		if b.State == BucketDeleting {
+	b, rev, err := s.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
+		if b.State == catalog.BucketDeleting {
 			return fault.New(fault.Conflict, "bucket %s is being deleted", id)
 		}
 		if !now.After(b.StateSince) { // by another clock
 			now = b.StateSince.Add(1)
 		}
-		b.State, b.StateSince = BucketDeleting, now.UTC()
+		b.State, b.StateSince = catalog.BucketDeleting, now.UTC()
 		return nil
 	})
 	if err != nil {
@@ -46,18 +47,18 @@ func (s *Store) MarkDeleting(ctx context.Context, id object.BucketID, now time.T
 }
 
 // Unmark ends a deletion with nothing deleted. Conflict: it has ended.
-func (s *Store) Unmark(ctx context.Context, id object.BucketID, mark Mark, now time.Time) (Revision, error) {
-	return s.leaveDeleting(ctx, id, mark, BucketActive, now)
+func (s *Store) Unmark(ctx context.Context, id object.BucketID, mark Mark, now time.Time) (catalog.Revision, error) {
+	return s.leaveDeleting(ctx, id, mark, catalog.BucketActive, now)
 }
 
 // Condemn makes a deletion final. Conflict: it has ended.
-func (s *Store) Condemn(ctx context.Context, id object.BucketID, mark Mark, now time.Time) (Revision, error) {
-	return s.leaveDeleting(ctx, id, mark, BucketDeleted, now)
+func (s *Store) Condemn(ctx context.Context, id object.BucketID, mark Mark, now time.Time) (catalog.Revision, error) {
+	return s.leaveDeleting(ctx, id, mark, catalog.BucketDeleted, now)
 }
 
-func (s *Store) leaveDeleting(ctx context.Context, id object.BucketID, mark Mark, to BucketState, now time.Time) (Revision, error) {
-	_, rev, err := s.UpdateBucket(ctx, id, func(b *Bucket) error {
-		if b.State != BucketDeleting || !b.StateSince.Equal(mark.Since) {
+func (s *Store) leaveDeleting(ctx context.Context, id object.BucketID, mark Mark, to catalog.BucketState, now time.Time) (catalog.Revision, error) {
+	_, rev, err := s.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
+		if b.State != catalog.BucketDeleting || !b.StateSince.Equal(mark.Since) {
 			return fault.New(fault.Conflict, "the deletion of bucket %s was ended by somebody else", id)
 		}
 		if !now.After(b.StateSince) {
@@ -70,7 +71,7 @@ func (s *Store) leaveDeleting(ctx context.Context, id object.BucketID, mark Mark
 }
 
 // Clear removes what is left of a condemned bucket; v must show it as deleted.
-func (s *Store) Clear(ctx context.Context, v *View, id object.BucketID) (Revision, error) {
+func (s *Store) Clear(ctx context.Context, v *View, id object.BucketID) (catalog.Revision, error) {
 	if !v.WasDeleted(id) {
 		return 0, fault.New(fault.Invalid, "bucket %s is not condemned", id)
 	}
@@ -84,7 +85,7 @@ func (s *Store) Clear(ctx context.Context, v *View, id object.BucketID) (Revisio
 			return 0, err
 		}
 	}
-	b, rev, err := load[Bucket](ctx, s, keyOfBucket(id))
+	b, rev, err := load[catalog.Bucket](ctx, s, keyOfBucket(id))
 	if err != nil || b == nil {
 		return rev, err
 	}

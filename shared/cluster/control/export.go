@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -27,24 +28,24 @@ const exportFormat = 1
 const maxExportLine = 16 << 20
 
 type exportHeader struct {
-	Format   int      `json:"format"`
-	Revision Revision `json:"revision"`
-	Records  int      `json:"records"`
-	SHA256   string   `json:"sha256"`
+	Format   int              `json:"format"`
+	Revision catalog.Revision `json:"revision"`
+	Records  int              `json:"records"`
+	SHA256   string           `json:"sha256"`
 	// Cluster and Access (see View) are missing in exports of earlier versions.
-	Cluster string   `json:"cluster,omitempty"`
-	Access  Revision `json:"access,omitempty"`
+	Cluster string           `json:"cluster,omitempty"`
+	Access  catalog.Revision `json:"access,omitempty"`
 	// Markers are the keys of deleted records of which the stream had a marker, and when
 	// they were deleted; nil in exports of earlier versions, and in what follows the
 	// first header.
-	Markers map[string]Revision `json:"markers,omitzero"`
+	Markers map[string]catalog.Revision `json:"markers,omitzero"`
 }
 
 type exportLine struct {
 	Key   string          `json:"key"`
 	Value json.RawMessage `json:"value,omitempty"`
 	// Revision at which the record was written; 0 in exports of earlier versions.
-	Revision Revision `json:"revision,omitempty"`
+	Revision catalog.Revision `json:"revision,omitempty"`
 	// Deleted records have no value. They are only told of in what follows the first
 	// records.
 	Deleted bool `json:"deleted,omitempty"`
@@ -65,7 +66,7 @@ func (v *View) export(path string) (size int64, err error) {
 	if v.records == nil {
 		return 0, errNotCaughtUp
 	}
-	head := exportHeader{Format: exportFormat, Revision: v.Revision, Cluster: v.Cluster.ID, Access: v.Access, Markers: map[string]Revision{}}
+	head := exportHeader{Format: exportFormat, Revision: v.Revision, Cluster: v.Cluster.ID, Access: v.Access, Markers: map[string]catalog.Revision{}}
 	lines := func(yield func(exportLine) bool) {
 		for s := range under(v.records, "") {
 			if !s.is(isMarker) && !yield(exportLine{Key: s.key(), Value: s.value(), Revision: s.rev()}) {

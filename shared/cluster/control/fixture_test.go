@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 
@@ -125,17 +126,17 @@ func viewOf(t testing.TB, records map[string]any) *View {
 }
 
 // aliases are the global names in a view and what they name.
-func aliases(v *View) map[string]Alias {
-	out := map[string]Alias{}
+func aliases(v *View) map[string]catalog.Alias {
+	out := map[string]catalog.Alias{}
 	for s := range under(v.records, prefixName) {
-		if a, err := decodeRecord[Alias](s.value()); err == nil && s.there() {
+		if a, err := decodeRecord[catalog.Alias](s.value()); err == nil && s.there() {
 			out[s.key()[len(prefixName):]] = *a
 		}
 	}
 	return out
 }
 
-func revOf(m *Mirror, key string) Revision {
+func revOf(m *Mirror, key string) catalog.Revision {
 	s, _ := get(m.View().records, key)
 	return s.rev()
 }

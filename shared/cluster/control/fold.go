@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -14,7 +15,7 @@ import (
 // entry is a record as it is read from the stream and written to it.
 type entry struct {
 	value  []byte
-	rev    Revision
+	rev    catalog.Revision
 	marker bool // a delete marker
 }
 
@@ -22,11 +23,11 @@ type entry struct {
 // concurrent use; Mirror.mu guards it.
 type state struct {
 	log      *slog.Logger
-	revision Revision
-	access   Revision // see View.Access
+	revision catalog.Revision
+	access   catalog.Revision // see View.Access
 	// complete is the revision up to which the state had all that the stream had, when
 	// it was last at its end; 0 before that.
-	complete Revision
+	complete catalog.Revision
 
 	// origin is what the state began as; nil: nothing.
 	origin *state
@@ -37,14 +38,14 @@ type state struct {
 	// the state was complete.
 	changed []string
 
-	cluster Cluster
-	layout  *Layout
-	staged  *StagedLayout
-	history *History
-	lease   *Lease
-	ages    *Ages
-	lines   *Lines
-	backlog *Backlog
+	cluster catalog.Cluster
+	layout  *catalog.Layout
+	staged  *catalog.StagedLayout
+	history *catalog.History
+	lease   *catalog.Lease
+	ages    *catalog.Ages
+	lines   *catalog.Lines
+	backlog *catalog.Backlog
 	keyring *keyring // never nil
 	markers Markers
 	hadKeys bool // see View.HadKeys
@@ -62,7 +63,7 @@ func (s *state) clone(log *slog.Logger) *state {
 }
 
 // apply folds one message in. Repeated and older messages change nothing.
-func (s *state) apply(key string, value []byte, marker bool, rev Revision) {
+func (s *state) apply(key string, value []byte, marker bool, rev catalog.Revision) {
 	was, had := get(s.records, key)
 	if had && rev <= was.rev() {
 		return
@@ -102,7 +103,7 @@ func (s *state) link(was stored, now []string) {
 }
 
 // forget drops a marker that the stream does not have any more.
-func (s *state) forget(key string, rev Revision) {
+func (s *state) forget(key string, rev catalog.Revision) {
 	if was, ok := get(s.records, key); ok && was.rev() == rev {
 		s.records.Delete(was)
 	}
@@ -133,7 +134,7 @@ func childOf(key string) string        { return linkChild + key + linkEnd }
 func linksOf(key string, value []byte) (flags byte, links []string, err error) {
 	switch kind, name := kindAndName(key); kind {
 	case "key":
-		k, err := decodeRecord[Key](value)
+		k, err := decodeRecord[catalog.Key](value)
 		if err == nil && (k.ID != name || k.Secret == "") {
 			err = fault.New(fault.Corrupt, "key record without its id or secret")
 		}
@@ -155,7 +156,7 @@ func linksOf(key string, value []byte) (flags byte, links []string, err error) {
 			}
 		}
 	case "bucket":
-		b, err := decodeRecord[Bucket](value)
+		b, err := decodeRecord[catalog.Bucket](value)
 		if err == nil && keyOfBucket(b.ID) != key {
 			err = fault.New(fault.Corrupt, "bucket record of another id")
 		}
@@ -163,31 +164,31 @@ func linksOf(key string, value []byte) (flags byte, links []string, err error) {
 			return 0, nil, err
 		}
 		switch b.State {
-		case BucketDeleted:
+		case catalog.BucketDeleted:
 			flags = isDeleted
-		case BucketDeleting:
+		case catalog.BucketDeleting:
 			flags = isDeleting
 		}
 		for id := range b.Keys {
 			links = append(links, rightOf(id)+string(b.ID[:]))
 		}
 	case "alias":
-		a, err := decodeRecord[Alias](value)
+		a, err := decodeRecord[catalog.Alias](value)
 		if err != nil {
 			return 0, nil, err
 		}
 		links = []string{nameOf(a.Bucket) + name}
 	case "token":
-		t, err := decodeRecord[Token](value)
+		t, err := decodeRecord[catalog.Token](value)
 		if err == nil && t.ID != name {
 			err = fault.New(fault.Corrupt, "token record of another id")
 		}
 		return 0, nil, err
 	case "policy":
-		_, err := decodeRecord[NamedPolicy](value)
+		_, err := decodeRecord[catalog.NamedPolicy](value)
 		return 0, nil, err
 	case "group":
-		_, err := decodeRecord[Group](value)
+		_, err := decodeRecord[catalog.Group](value)
 		return 0, nil, err
 	}
 	return flags, links, nil
@@ -198,7 +199,7 @@ func (s *state) fold(key string, value []byte, marker bool) (err error) {
 	kind, _ := kindAndName(key)
 	switch kind {
 	case keyCluster:
-		c, err := decodeUnless[Cluster](marker, value)
+		c, err := decodeUnless[catalog.Cluster](marker, value)
 		if later := levelOf(value); later > feature.Newest {
 			s.cluster.Level = later // who sees it ends: what it knew serves until then
 			return err
@@ -206,19 +207,19 @@ func (s *state) fold(key string, value []byte, marker bool) (err error) {
 		s.cluster = valueOf(c)
 		return err
 	case keyLayout:
-		s.layout, err = decodeUnless[Layout](marker, value)
+		s.layout, err = decodeUnless[catalog.Layout](marker, value)
 	case keyStaged:
-		s.staged, err = decodeUnless[StagedLayout](marker, value)
+		s.staged, err = decodeUnless[catalog.StagedLayout](marker, value)
 	case keyHistory:
-		s.history, err = decodeUnless[History](marker, value)
+		s.history, err = decodeUnless[catalog.History](marker, value)
 	case keyLease:
-		s.lease, err = decodeUnless[Lease](marker, value)
+		s.lease, err = decodeUnless[catalog.Lease](marker, value)
 	case keyAges:
-		s.ages, err = decodeUnless[Ages](marker, value)
+		s.ages, err = decodeUnless[catalog.Ages](marker, value)
 	case keyLines:
-		s.lines, err = decodeUnless[Lines](marker, value)
+		s.lines, err = decodeUnless[catalog.Lines](marker, value)
 	case keyBacklog:
-		s.backlog, err = decodeUnless[Backlog](marker, value)
+		s.backlog, err = decodeUnless[catalog.Backlog](marker, value)
 	case keyKeyring:
 		k, err := decodeUnless[keyringRecord](marker, value)
 		if err == nil { // a keyring that cannot be read is no leave to store in plain

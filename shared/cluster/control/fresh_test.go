@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -50,7 +51,7 @@ func TestFresh(t *testing.T) {
 		t.Errorf("%d questions for %d who asked", n, many)
 	}
 	for range 20 {
-		k, _, err := s.CreateKey(ctx(t), Key{})
+		k, _, err := s.CreateKey(ctx(t), catalog.Key{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +104,7 @@ func TestACopyWithoutALeaderIsNotFresh(t *testing.T) {
 	if err := late.WaitSynced(ctx(t)); err != nil {
 		t.Fatal(err)
 	}
-	k, rev, err := s.CreateKey(ctx(t), Key{})
+	k, rev, err := s.CreateKey(ctx(t), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,23 +5,17 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
-
-// Buckets, keys and admin tokens are found by an id, by a name, and by people also
-// by the beginning of an id. An id always wins. So that nobody receives what is
-// meant for another, nothing new is named like an id or like the beginning of one.
-
-// LeastOfID is how many characters of an id may stand for all of it.
-const LeastOfID = 4
 
 // generatedKeyID is what NewKeyID makes. Ids from elsewhere may be words, such as a
 // key's name may begin.
 var generatedKeyID = regexp.MustCompile(`^GK[0-9a-f]{24}$`)
 
 // byID finds a bucket by what may be its id, nil when it is none.
-func (v *View) byID(name string) *Bucket {
+func (v *View) byID(name string) *catalog.Bucket {
 	if len(name) < 2*len(object.BucketID{}) {
 		return nil // as most names: an error would be made for each request
 	}
@@ -43,7 +37,7 @@ func (v *View) foundBy(b object.BucketID, alias string) string {
 // idBegins reports whether name is how the id of something under a prefix begins, but
 // for that of except.
 func (v *View) idBegins(prefix, name, except string) bool {
-	if len(name) < LeastOfID {
+	if len(name) < catalog.LeastOfID {
 		return false
 	}
 	for s := range under(v.records, prefix+name) {
@@ -57,8 +51,8 @@ func (v *View) idBegins(prefix, name, except string) bool {
 // NewBucketName reports why name may not be given to a bucket now, nil when it may or
 // is in use already, which is for others to find out. k is the key that is to know it,
 // nil for a global alias. Errors: Invalid.
-func (v *View) NewBucketName(k *Key, name string) error {
-	if err := ValidBucketName(name); err != nil {
+func (v *View) NewBucketName(k *catalog.Key, name string) error {
+	if err := catalog.ValidBucketName(name); err != nil {
 		return err
 	}
 	if v.Alias(name) != nil {
@@ -70,10 +64,10 @@ func (v *View) NewBucketName(k *Key, name string) error {
 		}
 	}
 	if _, err := object.ParseBucketID(name); err == nil {
-		return fault.Wrap(fault.Invalid, ErrInvalidBucketName, "a bucket may not be named like a bucket's id, %d hexadecimal digits", len(name))
+		return fault.Wrap(fault.Invalid, catalog.ErrInvalidBucketName, "a bucket may not be named like a bucket's id, %d hexadecimal digits", len(name))
 	}
 	if v.idBegins(prefixBkt, name, "") { // both are in lower case
-		return fault.Wrap(fault.Invalid, ErrInvalidBucketName, "%q is how the id of another bucket begins: choose a longer name", name)
+		return fault.Wrap(fault.Invalid, catalog.ErrInvalidBucketName, "%q is how the id of another bucket begins: choose a longer name", name)
 	}
 	return nil
 }
@@ -82,7 +76,7 @@ func (v *View) NewBucketName(k *Key, name string) error {
 // not be given a name. Errors: Invalid.
 func (v *View) NewKeyName(id, name string) error {
 	taken := name != id && v.Key(name) != nil
-	if hex, ok := strings.CutPrefix(strings.ToLower(name), "gk"); ok && len(name) >= LeastOfID {
+	if hex, ok := strings.CutPrefix(strings.ToLower(name), "gk"); ok && len(name) >= catalog.LeastOfID {
 		for s := range under(v.records, prefixKey+"GK"+hex) {
 			other := s.key()[len(prefixKey):]
 			taken = taken || s.there() && other != id && generatedKeyID.MatchString(other)

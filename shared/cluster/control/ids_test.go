@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -17,7 +18,7 @@ func TestAnIDWins(t *testing.T) {
 	}
 	id := victim.ID.String()
 	// Made before such names were refused.
-	squatter, _, err := s.CreateBucket(ctx(t), NewBucket{Name: id, Keys: map[string]Permission{"GKsquatter": AllPermissions}})
+	squatter, _, err := s.CreateBucket(ctx(t), NewBucket{Name: id, Keys: map[string]catalog.Permission{"GKsquatter": catalog.AllPermissions}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,13 +26,13 @@ func TestAnIDWins(t *testing.T) {
 	if _, err := s.AddAlias(ctx(t), squatter.ID, unlike); err != nil {
 		t.Fatal(err)
 	}
-	k, _, err := s.CreateKey(ctx(t), Key{ID: "GKsquatter", Secret: "its-secret", Aliases: map[string]object.BucketID{id: squatter.ID}})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{ID: "GKsquatter", Secret: "its-secret", Aliases: map[string]object.BucketID{id: squatter.ID}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	v := b.sync(s, m)
 	for name, want := range map[string]object.BucketID{id: victim.ID, unlike: squatter.ID, squatter.ID.String(): squatter.ID, "victim": victim.ID} {
-		for _, who := range []*Key{nil, v.Key(k.ID)} {
+		for _, who := range []*catalog.Key{nil, v.Key(k.ID)} {
 			if got := v.Resolve(who, name); got == nil || got.ID != want {
 				t.Errorf("%s for %v: %+v, want %s", name, who, got, want)
 			}
@@ -51,17 +52,17 @@ func TestNewNames(t *testing.T) {
 	id := object.NewBucketID()
 	hex := id.String()
 	other := object.NewBucketID().String()
-	generated, word := NewKeyID(), "backup-server"
+	generated, word := catalog.NewKeyID(), "backup-server"
 	v := viewOf(t, map[string]any{
-		keyOfBucket(id): Bucket{ID: id}, keyOfAlias(other): Alias{id}, keyOfToken("0123456789ab"): Token{ID: "0123456789ab"},
-		keyOfKey(generated): Key{ID: generated, Secret: "s"}, keyOfKey(word): Key{ID: word, Secret: "s"},
+		keyOfBucket(id): catalog.Bucket{ID: id}, keyOfAlias(other): catalog.Alias{Bucket: id}, keyOfToken("0123456789ab"): catalog.Token{ID: "0123456789ab"},
+		keyOfKey(generated): catalog.Key{ID: generated, Secret: "s"}, keyOfKey(word): catalog.Key{ID: word, Secret: "s"},
 	})
 	for name, ok := range map[string]bool{
 		"photos": true, hex[:3]: true, hex + "0": true, "x" + hex[:8]: true,
 		hex: false, hex[:4]: false, hex[:31]: false, object.NewBucketID().String(): false,
 		other: true, // it has that name already
 	} {
-		if err := v.NewBucketName(nil, name); (err == nil) != ok || err != nil && !errors.Is(err, ErrInvalidBucketName) {
+		if err := v.NewBucketName(nil, name); (err == nil) != ok || err != nil && !errors.Is(err, catalog.ErrInvalidBucketName) {
 			t.Errorf("bucket %s: %v", name, err)
 		}
 	}

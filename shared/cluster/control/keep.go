@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -39,7 +40,7 @@ type shelf struct {
 	log  *slog.Logger
 	// What is in file, zero for nothing.
 	cluster  string
-	revision Revision
+	revision catalog.Revision
 	washes   int // see sealkey.Keyring
 	// written is how large the file was when it was last written anew, size how large it
 	// is; 0: unknown.
@@ -126,7 +127,7 @@ func (s *shelf) put(v *View, changed []string, all bool) error {
 // setAside keeps the present copy as an older one if its time has come, or if next
 // is of a state that was restored since. It reports whether it did: then the file is the
 // older copy's as well.
-func (s *shelf) setAside(next Revision) (aside bool, err error) {
+func (s *shelf) setAside(next catalog.Revision) (aside bool, err error) {
 	now, err := os.Stat(s.file)
 	if errors.Is(err, os.ErrNotExist) || err == nil && now.Size() != s.size {
 		s.size = 0 // it is not as it was left

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -17,7 +18,8 @@ const keyKeyring = "keyring"
 // keyringRecord is the record of the cluster's keys.
 type keyringRecord struct{ sealkey.Keyring }
 
-func (keyringRecord) readableFrom() feature.Level { return feature.Replicas }
+// ReadableFrom is the feature level that a reader of the record must know.
+func (keyringRecord) ReadableFrom() feature.Level { return feature.Replicas }
 
 // keyring is one revision of that record, which states and views share.
 type keyring struct {
@@ -64,7 +66,7 @@ func (s *Store) seals() *sealkey.Ring {
 
 // ChangeKeyring changes the keyring in one write, and returns once the mirror shows the change.
 // Errors: those of change, but for sealkey.ErrUnchanged; NotImplemented.
-func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) error) (Revision, error) {
+func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) error) (catalog.Revision, error) {
 	var roots []sealkey.Line
 	if s.mirror != nil {
 		v := s.mirror.View()
@@ -76,7 +78,7 @@ func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) e
 	_, rev, err := upsert(ctx, s, keyKeyring, func(k *keyringRecord) error {
 		next, err := sealkey.Open(roots, &k.Keyring).Change(time.Now(), change)
 		if errors.Is(err, sealkey.ErrUnchanged) {
-			return errUnchanged
+			return catalog.ErrUnchanged
 		}
 		if err == nil {
 			k.Keyring = *next
@@ -118,7 +120,7 @@ func (s *Store) keepKeys(ctx context.Context, records map[string][]byte) error {
 func IsKeyring(key string) bool { return key == keyKeyring }
 
 // adoptKeyring adds the keys in the keyring of a backup to those of the cluster.
-func (s *Store) adoptKeyring(ctx context.Context, r Record) (Revision, error) {
+func (s *Store) adoptKeyring(ctx context.Context, r Record) (catalog.Revision, error) {
 	saved, err := decodeRecord[keyringRecord](r.Value)
 	if err != nil {
 		return 0, err

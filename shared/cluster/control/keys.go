@@ -2,12 +2,11 @@ package control
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"slices"
 	"time"
 	"unicode/utf8"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
@@ -22,29 +21,17 @@ func validLabel(what, name string) error {
 	return nil
 }
 
-func randomHex(bytes int) string {
-	b := make([]byte, bytes)
-	_, _ = rand.Read(b) // never fails on the platforms Go supports
-	return hex.EncodeToString(b)
-}
-
-// NewKeyID makes an access key id as Garage does: GK and 24 hex digits.
-func NewKeyID() string { return "GK" + randomHex(12) }
-
-// NewSecret makes a secret of 64 hex digits.
-func NewSecret() string { return randomHex(32) }
-
 // CreateCluster writes the cluster's record at its birth, at the newest feature level.
 // When there is one already it is returned unchanged: what is fixed stays fixed.
-func (s *Store) CreateCluster(ctx context.Context, c Cluster) (Cluster, Revision, error) {
+func (s *Store) CreateCluster(ctx context.Context, c catalog.Cluster) (catalog.Cluster, catalog.Revision, error) {
 	if c.ID == "" || c.Region == "" || c.ReplicationFactor < 1 || c.PartitionBits < 1 {
-		return Cluster{}, 0, fault.New(fault.Invalid, "a cluster needs an id, a region, a replication factor and partition bits")
+		return catalog.Cluster{}, 0, fault.New(fault.Invalid, "a cluster needs an id, a region, a replication factor and partition bits")
 	}
-	if err := ValidRegion(c.Region); err != nil {
-		return Cluster{}, 0, err
+	if err := catalog.ValidRegion(c.Region); err != nil {
+		return catalog.Cluster{}, 0, err
 	}
 	if err := c.Consistency.Validate(); err != nil {
-		return Cluster{}, 0, err
+		return catalog.Cluster{}, 0, err
 	}
 	c.Level = feature.Newest
 	for {
@@ -52,7 +39,7 @@ func (s *Store) CreateCluster(ctx context.Context, c Cluster) (Cluster, Revision
 		if err == nil || !fault.Is(err, fault.AlreadyExists) {
 			return c, rev, err
 		}
-		have, rev, err := load[Cluster](ctx, s, keyCluster)
+		have, rev, err := load[catalog.Cluster](ctx, s, keyCluster)
 		if err != nil || have != nil {
 			return valueOf(have), rev, err
 		}
@@ -61,11 +48,11 @@ func (s *Store) CreateCluster(ctx context.Context, c Cluster) (Cluster, Revision
 
 // SetConsistency changes the cluster's consistency mode. Each process follows
 // it from its next operation after its mirror has the revision returned.
-func (s *Store) SetConsistency(ctx context.Context, mode Consistency) (Revision, error) {
+func (s *Store) SetConsistency(ctx context.Context, mode catalog.Consistency) (catalog.Revision, error) {
 	if err := mode.Validate(); err != nil {
 		return 0, err
 	}
-	_, rev, err := modify(ctx, s, keyCluster, fault.New(fault.NotFound, "there is no cluster yet"), func(c *Cluster) error {
+	_, rev, err := modify(ctx, s, keyCluster, fault.New(fault.NotFound, "there is no cluster yet"), func(c *catalog.Cluster) error {
 		c.Consistency = mode
 		return nil
 	})
@@ -81,20 +68,20 @@ func valueOf[T any](p *T) (v T) {
 
 // CreateKey stores a key that does not exist yet. An empty ID or Secret is
 // generated. Use ImportKey for an id that may have existed before.
-func (s *Store) CreateKey(ctx context.Context, k Key) (*Key, Revision, error) {
+func (s *Store) CreateKey(ctx context.Context, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
 	if k.ID == "" {
-		k.ID = NewKeyID()
+		k.ID = catalog.NewKeyID()
 	}
 	if k.Secret == "" {
-		k.Secret = NewSecret()
+		k.Secret = catalog.NewSecret()
 	}
-	if err := ValidKeyID(k.ID); err != nil {
+	if err := catalog.ValidKeyID(k.ID); err != nil {
 		return nil, 0, err
 	}
 	return s.createKey(ctx, k)
 }
 
-func (s *Store) createKey(ctx context.Context, k Key) (*Key, Revision, error) {
+func (s *Store) createKey(ctx context.Context, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
 	if k.Created.IsZero() {
 		k.Created = time.Now().UTC()
 	}
@@ -103,16 +90,16 @@ func (s *Store) createKey(ctx context.Context, k Key) (*Key, Revision, error) {
 	}
 	rev, err := create(ctx, s, keyOfKey(k.ID), &k)
 	if fault.Is(err, fault.AlreadyExists) {
-		return nil, 0, fault.Wrap(fault.AlreadyExists, ErrKeyExists, "%s", k.ID)
+		return nil, 0, fault.Wrap(fault.AlreadyExists, catalog.ErrKeyExists, "%s", k.ID)
 	}
 	return &k, rev, err
 }
 
-func validKey(k *Key) error {
-	if err := ValidOwnerID(k.ID); err != nil {
+func validKey(k *catalog.Key) error {
+	if err := catalog.ValidOwnerID(k.ID); err != nil {
 		return err
 	}
-	if err := ValidSecret(k.Secret); err != nil && !Unopened(k.Secret) {
+	if err := catalog.ValidSecret(k.Secret); err != nil && !Unopened(k.Secret) {
 		return err
 	}
 	return validLabel("a key's name", k.Name)
@@ -120,20 +107,20 @@ func validKey(k *Key) error {
 
 // ImportKey is CreateKey for an id from elsewhere. If a deleted key had the
 // same id, rights it left behind are taken away first; v must be fresh (Sync).
-func (s *Store) ImportKey(ctx context.Context, v *View, k Key) (*Key, Revision, error) {
-	if err := ValidKeyID(k.ID); err != nil {
+func (s *Store) ImportKey(ctx context.Context, v *View, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
+	if err := catalog.ValidKeyID(k.ID); err != nil {
 		return nil, 0, err
 	}
 	return s.CreateOwner(ctx, v, k)
 }
 
 // CreateOwner is ImportKey for the key of whoever owns the store, whose id may be shorter.
-func (s *Store) CreateOwner(ctx context.Context, v *View, k Key) (*Key, Revision, error) {
+func (s *Store) CreateOwner(ctx context.Context, v *View, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
 	if err := validKey(&k); err != nil {
 		return nil, 0, err
 	}
 	if v.Key(k.ID) != nil {
-		return nil, 0, fault.Wrap(fault.AlreadyExists, ErrKeyExists, "%s", k.ID)
+		return nil, 0, fault.Wrap(fault.AlreadyExists, catalog.ErrKeyExists, "%s", k.ID)
 	}
 	if err := s.stripKey(ctx, v, k.ID); err != nil {
 		return nil, 0, err
@@ -143,11 +130,11 @@ func (s *Store) CreateOwner(ctx context.Context, v *View, k Key) (*Key, Revision
 
 // UpdateKey applies change to a key. The id, secret, creation time and aliases
 // are not change's to touch.
-func (s *Store) UpdateKey(ctx context.Context, id string, change func(*Key) error) (*Key, Revision, error) {
-	if err := ValidOwnerID(id); err != nil {
-		return nil, 0, NoSuchKey(id)
+func (s *Store) UpdateKey(ctx context.Context, id string, change func(*catalog.Key) error) (*catalog.Key, catalog.Revision, error) {
+	if err := catalog.ValidOwnerID(id); err != nil {
+		return nil, 0, catalog.NoSuchKey(id)
 	}
-	return modify(ctx, s, keyOfKey(id), NoSuchKey(id), func(k *Key) error {
+	return modify(ctx, s, keyOfKey(id), catalog.NoSuchKey(id), func(k *catalog.Key) error {
 		if err := change(k); err != nil {
 			return err
 		}
@@ -155,24 +142,21 @@ func (s *Store) UpdateKey(ctx context.Context, id string, change func(*Key) erro
 	})
 }
 
-// NoSuchKey is the error for an access key that does not exist.
-func NoSuchKey(id string) error { return fault.Wrap(fault.NotFound, ErrNoSuchKey, "%q", id) }
-
 // Key reads a key's record for a decision.
-func (s *Store) Key(ctx context.Context, id string) (*Key, error) {
-	if ValidOwnerID(id) != nil {
-		return nil, NoSuchKey(id)
+func (s *Store) Key(ctx context.Context, id string) (*catalog.Key, error) {
+	if catalog.ValidOwnerID(id) != nil {
+		return nil, catalog.NoSuchKey(id)
 	}
-	k, _, err := load[Key](ctx, s, keyOfKey(id))
+	k, _, err := load[catalog.Key](ctx, s, keyOfKey(id))
 	if err == nil && k == nil {
-		err = NoSuchKey(id)
+		err = catalog.NoSuchKey(id)
 	}
 	return k, err
 }
 
 // WasKey reports whether there was a key with this id and it has been deleted.
 func (s *Store) WasKey(ctx context.Context, id string) (bool, error) {
-	k, rev, err := load[Key](ctx, s, keyOfKey(id))
+	k, rev, err := load[catalog.Key](ctx, s, keyOfKey(id))
 	if err != nil || k != nil || rev > 0 {
 		return k == nil && rev > 0, err
 	}
@@ -183,16 +167,16 @@ func (s *Store) WasKey(ctx context.Context, id string) (bool, error) {
 // DeleteKey removes a key, then its rights on buckets; v must be fresh (Sync).
 // From the first write on nobody gets in with it. Should the rest be cut
 // short, rights without a key remain, which ImportKey takes away.
-func (s *Store) DeleteKey(ctx context.Context, v *View, id string) (Revision, error) {
-	if err := ValidOwnerID(id); err != nil {
-		return 0, NoSuchKey(id)
+func (s *Store) DeleteKey(ctx context.Context, v *View, id string) (catalog.Revision, error) {
+	if err := catalog.ValidOwnerID(id); err != nil {
+		return 0, catalog.NoSuchKey(id)
 	}
-	k, rev, err := load[Key](ctx, s, keyOfKey(id))
+	k, rev, err := load[catalog.Key](ctx, s, keyOfKey(id))
 	if err != nil {
 		return 0, err
 	}
 	if k == nil {
-		return 0, NoSuchKey(id)
+		return 0, catalog.NoSuchKey(id)
 	}
 	for k != nil {
 		rev, err = s.remove(ctx, keyOfKey(id), rev)
@@ -202,7 +186,7 @@ func (s *Store) DeleteKey(ctx context.Context, v *View, id string) (Revision, er
 		if !fault.Is(err, fault.Conflict) {
 			return 0, err
 		}
-		if k, rev, err = load[Key](ctx, s, keyOfKey(id)); err != nil {
+		if k, rev, err = load[catalog.Key](ctx, s, keyOfKey(id)); err != nil {
 			return 0, err
 		}
 	}
@@ -221,9 +205,9 @@ func (s *Store) stripKey(ctx context.Context, v *View, id string) error {
 		}
 	}
 	for bucket := range v.rights(id) {
-		_, _, err := modify(ctx, s, keyOfBucket(bucket), noSuchBucket(bucket), func(b *Bucket) error {
+		_, _, err := modify(ctx, s, keyOfBucket(bucket), noSuchBucket(bucket), func(b *catalog.Bucket) error {
 			if _, ok := b.Keys[id]; !ok {
-				return errUnchanged
+				return catalog.ErrUnchanged
 			}
 			delete(b.Keys, id)
 			return nil

@@ -1,10 +1,9 @@
 package control
 
 import (
-	"cmp"
 	"context"
-	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -12,25 +11,25 @@ import (
 )
 
 // Layout reads the layout for a decision; nil when none was ever applied.
-func (s *Store) Layout(ctx context.Context) (*Layout, Revision, error) {
-	return load[Layout](ctx, s, keyLayout)
+func (s *Store) Layout(ctx context.Context) (*catalog.Layout, catalog.Revision, error) {
+	return load[catalog.Layout](ctx, s, keyLayout)
 }
 
 // Staged reads the staged changes; nil when there are none.
-func (s *Store) Staged(ctx context.Context) (*StagedLayout, Revision, error) {
-	return load[StagedLayout](ctx, s, keyStaged)
+func (s *Store) Staged(ctx context.Context) (*catalog.StagedLayout, catalog.Revision, error) {
+	return load[catalog.StagedLayout](ctx, s, keyStaged)
 }
 
 // StageLayout applies change to the staged changes, which may be empty.
-func (s *Store) StageLayout(ctx context.Context, change func(*StagedLayout) error) (Revision, error) {
+func (s *Store) StageLayout(ctx context.Context, change func(*catalog.StagedLayout) error) (catalog.Revision, error) {
 	_, rev, err := upsert(ctx, s, keyStaged, change)
 	return rev, err
 }
 
 // RevertLayout drops the staged changes.
-func (s *Store) RevertLayout(ctx context.Context) (Revision, error) {
-	return s.StageLayout(ctx, func(l *StagedLayout) error {
-		*l = StagedLayout{}
+func (s *Store) RevertLayout(ctx context.Context) (catalog.Revision, error) {
+	return s.StageLayout(ctx, func(l *catalog.StagedLayout) error {
+		*l = catalog.StagedLayout{}
 		return nil
 	})
 }
@@ -39,8 +38,8 @@ func (s *Store) RevertLayout(ctx context.Context) (Revision, error) {
 // (0: there is none), then drops the staged changes if they are those of
 // revision staged. A crash between leaves changes staged that are applied
 // already: applying them again changes nothing.
-func (s *Store) ApplyLayout(ctx context.Context, next Layout, expect, staged Revision) (Revision, error) {
-	_, now, err := loadEntry[Layout](ctx, s, keyLayout)
+func (s *Store) ApplyLayout(ctx context.Context, next catalog.Layout, expect, staged catalog.Revision) (catalog.Revision, error) {
+	_, now, err := loadEntry[catalog.Layout](ctx, s, keyLayout)
 	if err != nil {
 		return 0, err
 	}
@@ -51,7 +50,7 @@ func (s *Store) ApplyLayout(ctx context.Context, next Layout, expect, staged Rev
 	if err != nil {
 		return 0, err
 	}
-	cleared, err := s.put(ctx, keyStaged, StagedLayout{}, staged)
+	cleared, err := s.put(ctx, keyStaged, catalog.StagedLayout{}, staged)
 	switch {
 	case err == nil:
 		return cleared, nil
@@ -65,15 +64,15 @@ func (s *Store) ApplyLayout(ctx context.Context, next Layout, expect, staged Rev
 // TakeMetaLows writes down the low marks gathered for a joint epoch of the
 // rows' ring; one for each partition. Nothing changes when that epoch has
 // them, or is over.
-func (s *Store) TakeMetaLows(ctx context.Context, epoch uint64, lows map[layout.Partition]register.Tag) (*Layout, Revision, error) {
-	return s.modifyLayout(ctx, func(l *Layout) error { return l.TakeLows(epoch, lows) })
+func (s *Store) TakeMetaLows(ctx context.Context, epoch uint64, lows map[layout.Partition]register.Tag) (*catalog.Layout, catalog.Revision, error) {
+	return s.modifyLayout(ctx, func(l *catalog.Layout) error { return l.TakeLows(epoch, lows) })
 }
 
 // EndRing ends the change of a service's ring that is joint in epoch, and with
 // the last ring the change. The caller knows that everything is in place.
 // Nothing changes, and ended is false, when that epoch is over.
-func (s *Store) EndRing(ctx context.Context, service string, epoch uint64) (l *Layout, ended bool, err error) {
-	l, _, err = s.modifyLayout(ctx, func(l *Layout) error {
+func (s *Store) EndRing(ctx context.Context, service string, epoch uint64) (l *catalog.Layout, ended bool, err error) {
+	l, _, err = s.modifyLayout(ctx, func(l *catalog.Layout) error {
 		err := l.EndRing(service, epoch)
 		ended = err == nil
 		return err
@@ -83,15 +82,15 @@ func (s *Store) EndRing(ctx context.Context, service string, epoch uint64) (l *L
 
 // AbortChange takes the layout version back that is under way. Conflict when
 // none is, or another.
-func (s *Store) AbortChange(ctx context.Context, version uint64) (*Layout, Revision, error) {
-	return s.modifyLayout(ctx, func(l *Layout) error { return l.Abort(version) })
+func (s *Store) AbortChange(ctx context.Context, version uint64) (*catalog.Layout, catalog.Revision, error) {
+	return s.modifyLayout(ctx, func(l *catalog.Layout) error { return l.Abort(version) })
 }
 
 // SkipNodes declares nodes dead for the change under way, see Change.Skip.
 // check, unless nil, may refuse on the layout as it would be. Conflict when
 // that version is not under way.
-func (s *Store) SkipNodes(ctx context.Context, version uint64, nodes []object.NodeID, check func(*Layout) error) (*Layout, Revision, error) {
-	return s.modifyLayout(ctx, func(l *Layout) error {
+func (s *Store) SkipNodes(ctx context.Context, version uint64, nodes []object.NodeID, check func(*catalog.Layout) error) (*catalog.Layout, catalog.Revision, error) {
+	return s.modifyLayout(ctx, func(l *catalog.Layout) error {
 		if err := l.Skip(version, nodes); err != nil || check == nil {
 			return err
 		}
@@ -99,13 +98,6 @@ func (s *Store) SkipNodes(ctx context.Context, version uint64, nodes []object.No
 	})
 }
 
-func (s *Store) modifyLayout(ctx context.Context, change func(*Layout) error) (*Layout, Revision, error) {
+func (s *Store) modifyLayout(ctx context.Context, change func(*catalog.Layout) error) (*catalog.Layout, catalog.Revision, error) {
 	return modify(ctx, s, keyLayout, fault.New(fault.Conflict, "there is no layout yet"), change)
-}
-
-// sortRoles puts roles into their canonical order.
-func sortRoles(roles []Role) {
-	slices.SortFunc(roles, func(a, b Role) int {
-		return cmp.Or(cmp.Compare(a.Service, b.Service), slices.Compare(a.Node[:], b.Node[:]))
-	})
 }

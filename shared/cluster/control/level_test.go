@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
@@ -12,7 +13,7 @@ func TestFeatureLevelRises(t *testing.T) {
 	b := startBroker(t)
 	s, kept := b.store(), filepath.Join(t.TempDir(), "copy")
 	m := b.mirror(MirrorOptions{})
-	if _, _, err := s.CreateCluster(ctx(t), Cluster{ID: "one", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
+	if _, _, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "one", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if l := b.sync(s, m).Cluster.Level; l != feature.Newest {
@@ -32,7 +33,7 @@ func TestFeatureLevelRises(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := s.SetConsistency(ctx(t), Degraded); err != nil {
+	if _, err := s.SetConsistency(ctx(t), catalog.Degraded); err != nil {
 		t.Fatal(err)
 	}
 	c = b.sync(s, m).Cluster
@@ -50,7 +51,7 @@ func TestFeatureLevelRises(t *testing.T) {
 	if c := b.sync(s, m).Cluster; c.ID != "one" || c.Level.Outgrown() == nil {
 		t.Errorf("a process that runs sees %+v", c)
 	}
-	if _, err := s.SetConsistency(ctx(t), Consistent); !fault.Is(err, fault.NotImplemented) {
+	if _, err := s.SetConsistency(ctx(t), catalog.Consistent); !fault.Is(err, fault.NotImplemented) {
 		t.Errorf("a change by an older version: %v", err)
 	}
 	if c := b.sync(s, b.mirror(MirrorOptions{})).Cluster; c.ID != "" || c.Level.Outgrown() == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -28,15 +29,15 @@ const (
 // Markers says which markers of deleted records were removed.
 type Markers struct {
 	// Gone is the revision up to which they may be missing.
-	Gone Revision `json:"gone"`
+	Gone catalog.Revision `json:"gone"`
 	// Next is what Gone becomes markerAge after Since.
-	Next  Revision  `json:"next"`
-	Since time.Time `json:"since"`
+	Next  catalog.Revision `json:"next"`
+	Since time.Time        `json:"since"`
 }
 
 // step takes the next step at a revision, if it is due. A time that is yet to come was
 // taken from a clock that was ahead.
-func (k *Markers) step(now time.Time, rev Revision) (taken bool) {
+func (k *Markers) step(now time.Time, rev catalog.Revision) (taken bool) {
 	switch {
 	case k.Next == 0 || now.Before(k.Since):
 	case now.Sub(k.Since) >= markerAge:
@@ -58,7 +59,7 @@ func (s *Store) ForgetMarkers(ctx context.Context, m *Mirror, now time.Time) err
 	if written.step(now, m.View().Revision) {
 		_, _, err := upsert(ctx, s, keyMarkers, func(k *Markers) error {
 			if !k.step(now, m.View().Revision) {
-				return errUnchanged // somebody else was faster
+				return catalog.ErrUnchanged // somebody else was faster
 			}
 			return nil
 		})
@@ -76,11 +77,11 @@ func (s *Store) ForgetMarkers(ctx context.Context, m *Mirror, now time.Time) err
 }
 
 // oldMarkers returns what was written about markers, and some that may be removed.
-func (m *Mirror) oldMarkers() (written Markers, old map[string]Revision) {
+func (m *Mirror) oldMarkers() (written Markers, old map[string]catalog.Revision) {
 	m.mu.Lock()
 	now := m.state.clone(m.log)
 	m.mu.Unlock()
-	old = map[string]Revision{}
+	old = map[string]catalog.Revision{}
 	for s := range now.forgettable() {
 		if len(old) == markersAtOnce {
 			break
@@ -104,7 +105,7 @@ func (s *state) forgettable() iter.Seq[stored] {
 }
 
 // forget drops a marker that the stream does not have any more.
-func (m *Mirror) forget(key string, rev Revision) {
+func (m *Mirror) forget(key string, rev catalog.Revision) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.state != nil {

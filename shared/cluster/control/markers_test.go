@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -16,7 +17,7 @@ func TestMarkersAreForgotten(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	kept, withdrawn := b.born(s, m, "one")
-	if _, err := s.put(ctx(t), keyOfAlias("gone"), Alias{}, 0); err != nil {
+	if _, err := s.put(ctx(t), keyOfAlias("gone"), catalog.Alias{}, 0); err != nil {
 		t.Fatal(err)
 	}
 	b.sync(s, m)
@@ -31,7 +32,7 @@ func TestMarkersAreForgotten(t *testing.T) {
 	if _, err := s.remove(ctx(t), keyOfAlias("gone"), revOf(m, keyOfAlias("gone"))); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := s.CreateKey(ctx(t), Key{Name: "since"}); err != nil { // the newest change of access
+	if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "since"}); err != nil { // the newest change of access
 		t.Fatal(err)
 	}
 	access := b.sync(s, m).Access

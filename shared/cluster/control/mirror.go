@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -130,7 +131,7 @@ func (m *Mirror) WaitSynced(ctx context.Context) error {
 
 // WaitRevision returns once the mirror has applied every change up to rev, or
 // with ctx's error.
-func (m *Mirror) WaitRevision(ctx context.Context, rev Revision) error {
+func (m *Mirror) WaitRevision(ctx context.Context, rev catalog.Revision) error {
 	for {
 		next := m.Updated() // before the look at the view, so that no update is missed
 		if m.View().Revision >= rev {
@@ -341,7 +342,7 @@ func (m *Mirror) catchUp(ctx context.Context, at *reader, end extent) error {
 }
 
 // want has follow read up to rev without delay.
-func (m *Mirror) want(rev Revision) {
+func (m *Mirror) want(rev catalog.Revision) {
 	for now := m.wanted.Load(); rev > now && !m.wanted.CompareAndSwap(now, rev); now = m.wanted.Load() {
 	}
 	select {

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -30,7 +31,7 @@ func TestMirrorWaitsForTheStream(t *testing.T) {
 	if err := m.WaitSynced(ctx(t)); err != nil {
 		t.Fatal(err)
 	}
-	_, rev, err := s.CreateKey(ctx(t), Key{Name: "first"})
+	_, rev, err := s.CreateKey(ctx(t), catalog.Key{Name: "first"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +56,7 @@ func TestAStreamOfAnEarlierVersion(t *testing.T) {
 		t.Errorf("an empty stream counts as one: %v", err)
 	}
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	k, rev, err := s.CreateKey(ctx(t), Key{Name: "kept"})
+	k, rev, err := s.CreateKey(ctx(t), catalog.Key{Name: "kept"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +70,7 @@ func TestAMirrorReadsInBatches(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
 	for i := range leastBatch + 10 {
-		if _, err := create(ctx(t), s, keyOfAlias(fmt.Sprint("name-", i)), &Alias{}); err != nil {
+		if _, err := create(ctx(t), s, keyOfAlias(fmt.Sprint("name-", i)), &catalog.Alias{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -85,7 +86,7 @@ func TestAMirrorReadsInBatches(t *testing.T) {
 func TestMirrorSurvivesARestartOfTheServer(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	k, _, err := s.CreateKey(ctx(t), Key{Name: "before"})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "before"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,7 @@ func TestMirrorSurvivesARestartOfTheServer(t *testing.T) {
 	if m.View().Key(k.ID) == nil {
 		t.Fatal("the view was lost with the server")
 	}
-	after, rev, err := s.CreateKey(ctx(t), Key{Name: "after"})
+	after, rev, err := s.CreateKey(ctx(t), catalog.Key{Name: "after"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +114,7 @@ func TestMirrorFollowsAStreamMadeAnew(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	for range 5 {
-		if _, _, err := s.CreateKey(ctx(t), Key{Name: "old"}); err != nil {
+		if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "old"}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -125,12 +126,12 @@ func TestMirrorFollowsAStreamMadeAnew(t *testing.T) {
 	if err := js.DeleteStream(ctx(t), streamName); err != nil {
 		t.Fatal(err)
 	}
-	k, _, err := b.store().CreateKey(ctx(t), Key{Name: "new"})
+	k, _, err := b.store().CreateKey(ctx(t), catalog.Key{Name: "new"})
 	for deadline := time.Now().Add(10 * time.Second); err != nil; time.Sleep(10 * time.Millisecond) { // NATS may still be removing the files of the old stream
 		if time.Now().After(deadline) {
 			t.Fatal(err)
 		}
-		k, _, err = b.store().CreateKey(ctx(t), Key{Name: "new"})
+		k, _, err = b.store().CreateKey(ctx(t), catalog.Key{Name: "new"})
 	}
 	for m.View().Key(k.ID) == nil || len(m.View().Keys()) != 1 {
 		next := m.Updated()
@@ -152,15 +153,15 @@ func TestExportAndRestore(t *testing.T) {
 	if err := m.WaitSynced(ctx(t)); err != nil {
 		t.Fatal(err)
 	}
-	k, _, err := s.CreateKey(ctx(t), Key{Name: "ключ"})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "ключ"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	gone, _, err := s.CreateKey(ctx(t), Key{Name: "gone"})
+	gone, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "gone"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "kept", Keys: map[string]Permission{k.ID: AllPermissions}}); err != nil {
+	if _, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "kept", Keys: map[string]catalog.Permission{k.ID: catalog.AllPermissions}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), gone.ID); err != nil {
@@ -237,7 +238,7 @@ func TestMirrorPersistsItself(t *testing.T) {
 	run, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- m.Run(run) }()
-	k, _, err := s.CreateKey(ctx(t), Key{Name: "kept"})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "kept"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -253,8 +254,8 @@ func TestMirrorPersistsItself(t *testing.T) {
 
 func TestStateIsIdempotentAndIgnoresTheOld(t *testing.T) {
 	s := newState(quiet)
-	put := func(name string, rev Revision) {
-		b := must[[]byte](t)(encodeRecord(Key{ID: "key-one1", Name: name, Secret: "secret"}))
+	put := func(name string, rev catalog.Revision) {
+		b := must[[]byte](t)(encodeRecord(catalog.Key{ID: "key-one1", Name: name, Secret: "secret"}))
 		s.apply("key.key-one1", b, false, rev)
 	}
 	put("old", 1)
@@ -280,7 +281,7 @@ func TestStateIsIdempotentAndIgnoresTheOld(t *testing.T) {
 func TestAccessRevision(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	view := func(rev Revision, err error) *View {
+	view := func(rev catalog.Revision, err error) *View {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
@@ -290,33 +291,33 @@ func TestAccessRevision(t *testing.T) {
 		}
 		return m.View()
 	}
-	raised := func(what string, rev Revision, err error) {
+	raised := func(what string, rev catalog.Revision, err error) {
 		t.Helper()
 		if v := view(rev, err); v.Access != rev {
 			t.Errorf("%s at %d leaves the access revision at %d", what, rev, v.Access)
 		}
 	}
-	left := func(what string, rev Revision, err error) {
+	left := func(what string, rev catalog.Revision, err error) {
 		t.Helper()
 		if v := view(rev, err); v.Access >= rev || v.Revision < rev {
 			t.Errorf("%s at %d raises the access revision to %d", what, rev, v.Access)
 		}
 	}
-	_, rev, err := s.CreateCluster(ctx(t), Cluster{ID: "c", Region: "r", ReplicationFactor: 1, PartitionBits: 1})
+	_, rev, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "c", Region: "r", ReplicationFactor: 1, PartitionBits: 1})
 	left("a new cluster", rev, err)
-	k, rev, err := s.CreateKey(ctx(t), Key{Name: "one"})
+	k, rev, err := s.CreateKey(ctx(t), catalog.Key{Name: "one"})
 	raised("a new key", rev, err)
 	bucket, rev, err := s.CreateBucket(ctx(t), NewBucket{Name: "photos"})
 	raised("a new bucket", rev, err)
-	rev, err = s.Allow(ctx(t), bucket.ID, k.ID, AllPermissions)
+	rev, err = s.Allow(ctx(t), bucket.ID, k.ID, catalog.AllPermissions)
 	raised("a permission", rev, err)
 	rev, err = s.AddAlias(ctx(t), bucket.ID, "pictures")
 	raised("an alias", rev, err)
 	rev, err = s.RemoveAlias(ctx(t), bucket.ID, "pictures")
 	raised("a removed alias", rev, err)
-	rev, err = s.Deny(ctx(t), bucket.ID, k.ID, AllPermissions)
+	rev, err = s.Deny(ctx(t), bucket.ID, k.ID, catalog.AllPermissions)
 	raised("a permission taken away", rev, err)
-	held, err := s.TryLease(ctx(t), &Candidate{Holder: "h"})
+	held, err := s.TryLease(ctx(t), &catalog.Candidate{Holder: "h"})
 	if !held {
 		t.Fatal("no lease")
 	}
@@ -324,7 +325,7 @@ func TestAccessRevision(t *testing.T) {
 	rev, err = s.DeleteKey(ctx(t), m.View(), k.ID)
 	raised("a deleted key", rev, err)
 	last := rev
-	if _, err := s.TryLease(ctx(t), &Candidate{Holder: "h"}); err != nil {
+	if _, err := s.TryLease(ctx(t), &catalog.Candidate{Holder: "h"}); err != nil {
 		t.Fatal(err)
 	}
 	if v := b.sync(s, b.mirror(MirrorOptions{})); v.Access != last || v.Revision <= last {
@@ -348,11 +349,11 @@ func TestAccessRevision(t *testing.T) {
 func TestMirrorDoesWithoutWhatIsGone(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	k, _, err := s.CreateKey(ctx(t), Key{Name: "one"})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "one"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept, _, err := s.CreateKey(ctx(t), Key{Name: "two"})
+	kept, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "two"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -373,19 +374,19 @@ func TestMirrorDoesWithoutWhatIsGone(t *testing.T) {
 
 func TestNamesOfAKey(t *testing.T) {
 	s := newState(quiet)
-	rev := Revision(0)
+	rev := catalog.Revision(0)
 	put := func(key string, v any) {
 		rev++
 		s.apply(key, must[[]byte](t)(encodeRecord(v)), false, rev)
 	}
-	one, two := Bucket{ID: object.NewBucketID(), Keys: map[string]Permission{"key-one1": AllPermissions}},
-		Bucket{ID: object.NewBucketID(), Keys: map[string]Permission{"key-one1": {Read: true}}}
+	one, two := catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"key-one1": catalog.AllPermissions}},
+		catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"key-one1": {Read: true}}}
 	put(keyOfBucket(one.ID), one)
 	put(keyOfBucket(two.ID), two)
-	put(keyOfAlias("photos"), Alias{Bucket: one.ID})
-	put(keyOfAlias("pictures"), Alias{Bucket: one.ID})
-	put(keyOfAlias("dangling"), Alias{Bucket: object.NewBucketID()})
-	put(keyOfKey("key-one1"), Key{ID: "key-one1", Secret: "secret", Aliases: map[string]object.BucketID{"photos": two.ID}})
+	put(keyOfAlias("photos"), catalog.Alias{Bucket: one.ID})
+	put(keyOfAlias("pictures"), catalog.Alias{Bucket: one.ID})
+	put(keyOfAlias("dangling"), catalog.Alias{Bucket: object.NewBucketID()})
+	put(keyOfKey("key-one1"), catalog.Key{ID: "key-one1", Secret: "secret", Aliases: map[string]object.BucketID{"photos": two.ID}})
 	v := s.snapshot(emptyView())
 	var got []string
 	for n := range v.BucketsOf("key-one1", "") {

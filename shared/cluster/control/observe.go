@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -20,7 +21,7 @@ func Observed(ctx context.Context, o Observer) context.Context {
 
 // writeObserved is writeAfter for a context that may have an Observer. A write succeeds only on
 // the revision expect, so a record that is read with that revision is the one that is replaced.
-func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect, known Revision) (Revision, error) {
+func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect, known catalog.Revision) (catalog.Revision, error) {
 	observe, _ := ctx.Value(observerKey{}).(Observer)
 	before := entry{marker: true}
 	if observe != nil && expect != 0 {

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -48,7 +49,7 @@ type Adopted struct {
 	// Kept are records that hold something else here, which they keep.
 	Kept []Kept
 	// Revision is that of the last write, 0 without any.
-	Revision Revision
+	Revision catalog.Revision
 }
 
 // Kept is a record that differs from that of the same key in a backup.
@@ -152,11 +153,11 @@ func adoptable(r Record) (json.RawMessage, error) {
 	if kind, _ := kindAndName(r.Key); kind != "bucket" || !bytes.Contains(r.Value, []byte(`"state"`)) {
 		return r.Value, nil
 	}
-	b, err := decodeRecord[Bucket](r.Value)
+	b, err := decodeRecord[catalog.Bucket](r.Value)
 	if err != nil {
 		return nil, err
 	}
-	b.State = BucketActive
+	b.State = catalog.BucketActive
 	return rewriteRecord(r.Value, b)
 }
 
@@ -166,23 +167,23 @@ func (s *Store) checkName(ctx context.Context, r Record) error {
 	if kind != "alias" {
 		return nil
 	}
-	want, err := decodeRecord[Alias](r.Value)
+	want, err := decodeRecord[catalog.Alias](r.Value)
 	if err != nil {
 		return err
 	}
-	have, _, err := load[Alias](ctx, s, r.Key)
+	have, _, err := load[catalog.Alias](ctx, s, r.Key)
 	if err != nil || have == nil || have.Bucket == want.Bucket {
 		return err
 	}
-	return fault.Wrap(fault.AlreadyExists, ErrNameTaken,
+	return fault.Wrap(fault.AlreadyExists, catalog.ErrNameTaken,
 		"%q names another bucket here: rename or delete that one first (hangar bucket unalias, hangar bucket delete)", name)
 }
 
 // DecodeAlias reads the record of a bucket's global name.
-func DecodeAlias(r Record) (*Alias, error) { return decodeRecord[Alias](r.Value) }
+func DecodeAlias(r Record) (*catalog.Alias, error) { return decodeRecord[catalog.Alias](r.Value) }
 
 // DecodeBucket reads the record of a bucket.
-func DecodeBucket(r Record) (*Bucket, error) { return decodeRecord[Bucket](r.Value) }
+func DecodeBucket(r Record) (*catalog.Bucket, error) { return decodeRecord[catalog.Bucket](r.Value) }
 
 // IsBucket reports whether a record is that of a bucket.
 func IsBucket(key string) bool {

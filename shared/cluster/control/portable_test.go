@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // TestAdoptKeepsOutWhatWasDeleted: a key that was withdrawn returns only by order.
@@ -39,7 +41,7 @@ func TestAdoptNamesWhatItKeeps(t *testing.T) {
 	if out, err := s.Adopt(ctx(t), saved, false); err != nil || len(out.Kept) > 0 {
 		t.Errorf("when nothing differs: %+v, %v", out, err)
 	}
-	if _, _, err := s.UpdateKey(ctx(t), key.ID, func(k *Key) error { k.Name = "another"; return nil }); err != nil {
+	if _, _, err := s.UpdateKey(ctx(t), key.ID, func(k *catalog.Key) error { k.Name = "another"; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	want := []Kept{{keyOfKey(key.ID), []string{"name"}}}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -50,7 +51,7 @@ type reader struct {
 	links                  uint64
 	// gone is how far the stream went when records up to there were missing for
 	// so long that they must have been removed: a tool can do that.
-	gone  Revision
+	gone  catalog.Revision
 	batch int // how many records to ask for next
 }
 
@@ -114,7 +115,7 @@ func (r *reader) resume(ctx context.Context) error {
 	r.mu.Lock()
 	last := s.last(lastLooks)
 	r.mu.Unlock()
-	from := make([]Revision, len(last))
+	from := make([]catalog.Revision, len(last))
 	for i, was := range last {
 		from[i] = was.rev()
 	}
@@ -130,7 +131,7 @@ func (r *reader) resume(ctx context.Context) error {
 			return errChanged
 		default:
 			// What came between it and the last revision was replaced as well.
-			next, err := readFirst(ctx, r.nc, []Revision{was.rev() + 1})
+			next, err := readFirst(ctx, r.nc, []catalog.Revision{was.rev() + 1})
 			if err != nil {
 				return err
 			}
@@ -152,7 +153,7 @@ func (r *record) is(known stored) bool {
 }
 
 // readOn applies the next records up to end, so that a burst costs one view.
-func (r *reader) readOn(ctx context.Context, end Revision) (changed, more bool, err error) {
+func (r *reader) readOn(ctx context.Context, end catalog.Revision) (changed, more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	s := r.state
@@ -183,7 +184,7 @@ func (r *reader) readOn(ctx context.Context, end Revision) (changed, more bool, 
 	return len(records) > 0, more, nil
 }
 
-func (r *reader) readBatch(ctx context.Context, from Revision) (records []record, more bool, err error) {
+func (r *reader) readBatch(ctx context.Context, from catalog.Revision) (records []record, more bool, err error) {
 	r.batch = max(r.batch, leastBatch)
 	began := time.Now()
 	records, more, err = readFrom(ctx, r.nc, from, r.batch)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -30,7 +31,7 @@ type envelope struct {
 }
 
 // leveled records need more than the first level to be read, at times.
-type leveled interface{ readableFrom() feature.Level }
+type leveled interface{ ReadableFrom() feature.Level }
 
 // The keys of the control state. Those that end in a dot are prefixes.
 const (
@@ -79,7 +80,7 @@ func formatOf(v any) feature.Level {
 		level = feature.Replicas // others would take the ciphertext for the secret
 	}
 	if l, ok := v.(leveled); ok {
-		return max(level, l.readableFrom())
+		return max(level, l.ReadableFrom())
 	}
 	return level
 }
@@ -129,7 +130,7 @@ func openEnvelope[T any](e envelope) (*T, error) {
 	if err := json.Unmarshal(e.Data, v); err != nil {
 		return nil, fault.Wrap(fault.Corrupt, err, "control record")
 	}
-	if c, ok := any(v).(*Cluster); ok {
+	if c, ok := any(v).(*catalog.Cluster); ok {
 		c.Level = e.Format
 	}
 	return v, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/btree"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
@@ -32,7 +33,7 @@ const (
 
 const revisionBytes = 8
 
-func store(key string, flags byte, rev Revision, value []byte) stored {
+func store(key string, flags byte, rev catalog.Revision, value []byte) stored {
 	b := make([]byte, 0, 2+len(key)+1+revisionBytes+len(value))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(key))) // a subject of NATS is shorter
 	b = append(append(b, key...), 0)
@@ -65,9 +66,9 @@ func (s stored) key() string    { return string(s[2:s.keyEnd()]) }
 func (s stored) flags() byte    { return s[s.keyEnd()] }
 func (s stored) is(f byte) bool { return s.flags()&f != 0 }
 
-func (s stored) rev() (r Revision) {
+func (s stored) rev() (r catalog.Revision) {
 	for _, b := range []byte(s[s.keyEnd()+1 : s.keyEnd()+1+revisionBytes]) {
-		r = r<<8 | Revision(b)
+		r = r<<8 | catalog.Revision(b)
 	}
 	return r
 }

@@ -3,120 +3,12 @@ package control
 import (
 	"bytes"
 	"slices"
-	"strings"
-	"time"
 
-	"hangar.example/hangar.git/shared/cluster/allowance"
-	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/feature"
-	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// MaxRemotes is how many targets a bucket may be replicated to.
-const MaxRemotes = 10
-
-// Remote is a bucket of another store, to which the rules of a bucket may have objects copied.
-// Only operators set remotes up.
-type Remote struct {
-	// ID is random. Name is for people, and unique in the bucket.
-	ID      string    `json:"id"`
-	Name    string    `json:"name"`
-	Created time.Time `json:"created"`
-
-	// Endpoint is a URL without a path.
-	Endpoint string `json:"endpoint"`
-	Bucket   string `json:"bucket"`
-	Region   string `json:"region,omitempty"`
-	KeyID    string `json:"keyId"`
-	Secret   string `json:"secret"`
-	// Authority holds certificates in PEM to trust; empty trusts the well-known ones.
-	Authority string `json:"authority,omitempty"`
-
-	// Limit bounds what is sent.
-	Limit allowance.Line `json:"limit,omitzero"`
-	// Round counts the comparisons that were asked for.
-	Round uint64 `json:"round"`
-}
-
-// ARN is the name by which rules know the remote, in the form that MinIO's clients read.
-func (r *Remote) ARN() string { return "arn:minio:replication::" + r.ID + ":" + r.Bucket }
-
-// URL is where the copies are.
-func (r *Remote) URL() string { return r.Endpoint + "/" + r.Bucket }
-
-// Remote returns the remote with an id or a name, nil if the bucket has none such.
-func (b *Bucket) Remote(idOrName string) *Remote {
-	for i := range b.Remotes {
-		if r := &b.Remotes[i]; r.ID == idOrName || r.Name == idOrName {
-			return r
-		}
-	}
-	return nil
-}
-
-// Destination returns the remote that a rule names: by its ARN, or as Amazon names a bucket if
-// only one remote has that name. Nil if there is none.
-func (b *Bucket) Destination(arn string) (found *Remote) {
-	name, amazons := strings.CutPrefix(arn, "arn:aws:s3:::")
-	for i := range b.Remotes {
-		if r := &b.Remotes[i]; amazons && r.Bucket == name || !amazons && r.ARN() == arn {
-			if found != nil {
-				return nil
-			}
-			found = r
-		}
-	}
-	return found
-}
-
-// RulesFor returns the rules in force that have objects copied to a remote.
-func (b *Bucket) RulesFor(id string) (rules setting.Replication) {
-	for _, rule := range b.Replication {
-		if r := b.Destination(rule.Destination); r != nil && r.ID == id && !rule.Disabled {
-			rules = append(rules, rule)
-		}
-	}
-	return rules
-}
-
-// RemotesOf returns the ids of the remotes to which versions of an object may have to be
-// copied. A nil bucket has none.
-func (b *Bucket) RemotesOf(key string) (ids []string) {
-	if b == nil {
-		return nil
-	}
-	for i := range b.Replication {
-		if rule := &b.Replication[i]; rule.About(key) {
-			if r := b.Destination(rule.Destination); r != nil && !slices.Contains(ids, r.ID) {
-				ids = append(ids, r.ID)
-			}
-		}
-	}
-	return ids
-}
-
-// ValidDestinations refuses a bucket with a rule that names none of its remotes. Errors:
-// Invalid, in S3's words.
-func (b *Bucket) ValidDestinations() error {
-	for _, rule := range b.Replication {
-		if b.Destination(rule.Destination) == nil {
-			return fault.Wrap(fault.Invalid, setting.ErrArgument,
-				"The destination %q is not exactly one of the targets of this bucket: the operator of this store sets targets up (hangar replicate add)", rule.Destination)
-		}
-	}
-	return nil
-}
-
-// remotesLevel is the feature level that the remotes of a bucket need.
-func (b *Bucket) remotesLevel() feature.Level {
-	if len(b.Remotes) > 0 {
-		return feature.Replicas
-	}
-	return feature.Released
-}
-
 // Replicated lists the buckets that have remotes, without decoding the others.
-func (v *View) Replicated() []*Bucket {
-	found := all[Bucket](v, prefixBkt, func(s stored) bool { return s.there() && bytes.Contains(s.value(), []byte(`"remotes":`)) })
-	return slices.DeleteFunc(found, func(b *Bucket) bool { return len(b.Remotes) == 0 })
+func (v *View) Replicated() []*catalog.Bucket {
+	found := all[catalog.Bucket](v, prefixBkt, func(s stored) bool { return s.there() && bytes.Contains(s.value(), []byte(`"remotes":`)) })
+	return slices.DeleteFunc(found, func(b *catalog.Bucket) bool { return len(b.Remotes) == 0 })
 }

@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 func TestRenewals(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
-	first, _, err := s.CreateKey(ctx(t), Key{Name: "app"})
+	first, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "app"})
 	if err != nil {
 		t.Fatal(err)
 	}

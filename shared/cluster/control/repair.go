@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -26,7 +27,7 @@ func (v *View) Dangling() map[string]object.BucketID {
 // there. It reports whether it did. Should the bucket come to be at that very
 // moment, its name is given back.
 func (s *Store) DropDangling(ctx context.Context, name string, id object.BucketID) (dropped bool, err error) {
-	a, rev, err := load[Alias](ctx, s, keyOfAlias(name))
+	a, rev, err := load[catalog.Alias](ctx, s, keyOfAlias(name))
 	if err != nil || a == nil || a.Bucket != id {
 		return false, err
 	}

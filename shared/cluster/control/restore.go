@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -23,7 +24,7 @@ import (
 // Restore can be told and repeated. Revisions go on in a new generation, so that
 // what was restored is newer than whatever any process has seen. No other process
 // may write meanwhile.
-func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (Revision, error) {
+func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (catalog.Revision, error) {
 	c, err := readCopy(r) // wholly, before anything is touched
 	if err != nil {
 		return 0, err
@@ -45,7 +46,7 @@ func (s *Store) replaceable(ctx context.Context, c *Copy) error {
 	if info.State.Msgs == 0 {
 		return nil
 	}
-	now, _, err := load[Cluster](ctx, s, keyCluster)
+	now, _, err := load[catalog.Cluster](ctx, s, keyCluster)
 	if err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func (s *state) live() map[string][]byte {
 
 // replace makes records all that the stream holds. last is the newest revision that
 // is known of besides those in the stream.
-func (s *Store) replace(ctx context.Context, records map[string][]byte, last Revision) (Revision, error) {
+func (s *Store) replace(ctx context.Context, records map[string][]byte, last catalog.Revision) (catalog.Revision, error) {
 	info, err := s.stream.Info(ctx)
 	if err != nil {
 		return 0, unavailable(err)
@@ -219,7 +220,7 @@ func (r *reader) toEnd(ctx context.Context) error {
 
 // RestoreKnown is Restore of what the mirror knows, by force, also where the stream
 // has gone. Whoever calls it knows that no process has seen anything newer.
-func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (Revision, error) {
+func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, error) {
 	m.mu.Lock()
 	known := m.state
 	if known == nil {
@@ -242,6 +243,6 @@ func (s *Store) Born(ctx context.Context) (bool, error) {
 	if _, err := s.js.Stream(ctx, streamName); errors.Is(err, jetstream.ErrStreamNotFound) {
 		return false, nil
 	}
-	c, _, err := load[Cluster](ctx, s, keyCluster)
+	c, _, err := load[catalog.Cluster](ctx, s, keyCluster)
 	return c != nil, err
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // TestRhythm: the leader is asked less and less often while nothing happens, and within
@@ -51,7 +53,7 @@ func TestALostAnnouncement(t *testing.T) {
 	if _, err := js.UpdateStream(ctx(t), silent); err != nil {
 		t.Fatal(err)
 	}
-	k, _, err := s.CreateKey(ctx(t), Key{})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -19,21 +20,7 @@ import (
 // nor the ciphertext must ever sign a request.
 
 // secretive records hold secrets.
-type secretive interface{ secrets() []*string }
-
-func (k *Key) secrets() []*string {
-	if k.Former != nil {
-		return []*string{&k.Secret, &k.Former.Secret}
-	}
-	return []*string{&k.Secret}
-}
-
-func (b *Bucket) secrets() (all []*string) {
-	for i := range b.Remotes {
-		all = append(all, &b.Remotes[i].Secret)
-	}
-	return all
-}
+type secretive interface{ Secrets() []*string }
 
 // What a secret begins with that is not plain. Plain secrets have no spaces.
 var (
@@ -41,7 +28,7 @@ var (
 	sealedPrefix = "sealed "
 	// unopenedPrefix is only in memory, where no caller can imitate it: a random word follows,
 	// then the stored text.
-	unopenedPrefix = "unopened-" + NewKeyID() + " "
+	unopenedPrefix = "unopened-" + catalog.NewKeyID() + " "
 )
 
 func secretOf(key string) string { return "secret " + key }
@@ -81,7 +68,7 @@ func (v *View) CheckSecret(secret string) error {
 
 // SessionSecret is what signs the sessions of an admin token, empty if the process lacks a key.
 // The hash of the token alone would do for whoever has a copy of the control state.
-func (v *View) SessionSecret(t *Token) string {
+func (v *View) SessionSecret(t *catalog.Token) string {
 	ring := v.Seals()
 	if !ring.Begun() {
 		return hex.EncodeToString(t.Hash[:])
@@ -99,7 +86,7 @@ func openSecrets(ring *sealkey.Ring, key string, record any) {
 	if !ok {
 		return
 	}
-	for _, secret := range r.secrets() {
+	for _, secret := range r.Secrets() {
 		b, sealed := ciphertextOf(*secret)
 		if !sealed {
 			continue
@@ -107,7 +94,7 @@ func openSecrets(ring *sealkey.Ring, key string, record any) {
 		if plain, err := ring.Unseal(b, secretOf(key)); err == nil {
 			*secret = string(plain)
 		} else {
-			*secret = unopenedPrefix + NewSecret() + " " + *secret
+			*secret = unopenedPrefix + catalog.NewSecret() + " " + *secret
 		}
 	}
 }
@@ -118,15 +105,15 @@ func (s *Store) sealSecrets(ctx context.Context, key string, record any) (undo f
 	if !ok {
 		return func() {}, nil
 	}
-	secrets := r.secrets()
+	secrets := r.Secrets()
 	if len(secrets) > 0 {
 		if err := s.beginAtBirth(ctx); err != nil {
 			return nil, err
 		}
 	}
 	ring := s.seals()
-	if b, ok := record.(*Bucket); ok {
-		b.sealRuleTags(ring)
+	if b, ok := record.(*catalog.Bucket); ok {
+		b.SealRuleTags(ring)
 	}
 	other := make([]string, len(secrets))
 	for i, secret := range secrets {
@@ -170,13 +157,13 @@ func (s *Store) beginAtBirth(ctx context.Context) error {
 // hasSealed reports whether a record, as it is about to be stored, has a sealed secret.
 func hasSealed(record any) bool {
 	r, ok := record.(secretive)
-	return ok && slices.ContainsFunc(r.secrets(), func(s *string) bool { return strings.HasPrefix(*s, sealedPrefix) })
+	return ok && slices.ContainsFunc(r.Secrets(), func(s *string) bool { return strings.HasPrefix(*s, sealedPrefix) })
 }
 
 // exposed reports whether a stored record has a secret that is plain, or sealed with a former key
 // that is at hand.
 func exposed(ring *sealkey.Ring, r secretive) bool {
-	return slices.ContainsFunc(r.secrets(), func(secret *string) bool {
+	return slices.ContainsFunc(r.Secrets(), func(secret *string) bool {
 		b, sealed := ciphertextOf(*secret)
 		if !sealed || len(b) < len(sealkey.ID{}) {
 			return !sealed && *secret != ""
@@ -193,7 +180,7 @@ func (v *View) Unsealed() (exposedKeys, outdated []string) {
 		if !s.there() {
 			continue
 		}
-		if k, err := decodeRecord[Key](s.value()); err == nil && exposed(ring, k) {
+		if k, err := decodeRecord[catalog.Key](s.value()); err == nil && exposed(ring, k) {
 			exposedKeys = append(exposedKeys, s.key())
 		}
 	}
@@ -202,11 +189,11 @@ func (v *View) Unsealed() (exposedKeys, outdated []string) {
 		if !s.there() || !bytes.Contains(value, []byte(`"secret"`)) && !bytes.Contains(value, []byte(`"lifecycle"`)) {
 			continue
 		}
-		switch b, err := decodeRecord[Bucket](value); {
+		switch b, err := decodeRecord[catalog.Bucket](value); {
 		case err != nil:
 		case exposed(ring, b):
 			exposedKeys = append(exposedKeys, s.key())
-		case b.sealRuleTags(ring):
+		case b.SealRuleTags(ring):
 			outdated = append(outdated, s.key())
 		}
 	}
@@ -224,9 +211,9 @@ func (s *Store) SealRecords(ctx context.Context, v *View) (written int, err erro
 	}
 	for _, key := range append(exposedKeys, outdated...) {
 		if IsBucket(key) {
-			err = touch[Bucket](ctx, s, key)
+			err = touch[catalog.Bucket](ctx, s, key)
 		} else {
-			err = touch[Key](ctx, s, key)
+			err = touch[catalog.Key](ctx, s, key)
 		}
 		if err != nil {
 			return written, err
@@ -249,9 +236,9 @@ func touch[T any](ctx context.Context, s *Store, key string) error {
 func (s *Store) resealed(ctx context.Context, r Record) ([]byte, error) {
 	switch kind, _ := kindAndName(r.Key); kind {
 	case "key":
-		return reseal[Key](ctx, s, r)
+		return reseal[catalog.Key](ctx, s, r)
 	case "bucket":
-		return reseal[Bucket](ctx, s, r)
+		return reseal[catalog.Bucket](ctx, s, r)
 	}
 	return r.Value, nil
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -23,7 +24,7 @@ func (b *broker) keyed(o MirrorOptions, roots ...sealkey.Key) (*Store, *Mirror) 
 	m := b.mirror(o)
 	unlock(m, roots...)
 	s := must[*Store](b.t)(OpenStore(ctx(b.t), b.connect(), StoreOptions{Mirror: m}))
-	if _, _, err := s.CreateCluster(ctx(b.t), Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
+	if _, _, err := s.CreateCluster(ctx(b.t), catalog.Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
 		b.t.Fatal(err)
 	}
 	b.sync(s, m)
@@ -38,9 +39,9 @@ func unlock(m *Mirror, roots ...sealkey.Key) {
 	m.Unlock(lines)
 }
 
-func newKey(t *testing.T, s *Store) *Key {
+func newKey(t *testing.T, s *Store) *catalog.Key {
 	t.Helper()
-	k, _, err := s.CreateKey(ctx(t), Key{})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,13 +84,13 @@ func TestSecretsAreSealedFromBirth(t *testing.T) {
 	if err := blind.View().CheckSecret(k.Secret); !errors.Is(err, sealkey.ErrMissing) || !strings.Contains(err.Error(), root.ID().String()) {
 		t.Errorf("without the key: %v", err)
 	}
-	if again := blind.View().Keys()[0]; again.Secret == k.Secret || blind.View().SessionSecret(&Token{}) != "" {
+	if again := blind.View().Keys()[0]; again.Secret == k.Secret || blind.View().SessionSecret(&catalog.Token{}) != "" {
 		t.Error("what stands for a secret can be guessed")
 	}
-	if _, _, err := keyless.CreateKey(ctx(t), Key{}); !errors.Is(err, sealkey.ErrMissing) {
+	if _, _, err := keyless.CreateKey(ctx(t), catalog.Key{}); !errors.Is(err, sealkey.ErrMissing) {
 		t.Errorf("a process without the key stores a secret: %v", err)
 	}
-	if _, _, err := keyless.UpdateKey(ctx(t), first.ID, func(k *Key) error { k.Name = "renamed"; return nil }); err != nil {
+	if _, _, err := keyless.UpdateKey(ctx(t), first.ID, func(k *catalog.Key) error { k.Name = "renamed"; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	unlock(blind, root)
@@ -103,7 +104,7 @@ func TestASealedSecretOpensForItsRecordOnly(t *testing.T) {
 	s, m := b.keyed(MirrorOptions{}, sealkey.New())
 	mine, other := newKey(t, s), newKey(t, s)
 	from, to := must[entry](t)(s.read(ctx(t), keyOfKey(mine.ID))), must[entry](t)(s.read(ctx(t), keyOfKey(other.ID)))
-	must[Revision](t)(s.write(ctx(t), keyOfKey(other.ID), entry{value: bytes.ReplaceAll(from.value, []byte(mine.ID), []byte(other.ID))}, to.rev))
+	must[catalog.Revision](t)(s.write(ctx(t), keyOfKey(other.ID), entry{value: bytes.ReplaceAll(from.value, []byte(mine.ID), []byte(other.ID))}, to.rev))
 	if v := b.sync(s, m); v.CheckSecret(v.Key(other.ID).Secret) == nil {
 		t.Error("a secret was moved to another key")
 	}
@@ -114,7 +115,7 @@ func TestOldSecretsAreWashedOff(t *testing.T) {
 	file := filepath.Join(dir, "control.export")
 	s, m := b.keyed(MirrorOptions{PersistTo: file})
 	kept, deleted := newKey(t, s), newKey(t, s)
-	must[Revision](t)(s.DeleteKey(ctx(t), b.sync(s, m), deleted.ID))
+	must[catalog.Revision](t)(s.DeleteKey(ctx(t), b.sync(s, m), deleted.ID))
 	if err := os.WriteFile(file+".1", []byte(kept.Secret), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -124,9 +125,9 @@ func TestOldSecretsAreWashedOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	unlock(m, sealkey.New())
-	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
+	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
 	pieces, late := 0, errors.New("a process is behind")
-	err := s.Wash(ctx(t), func(context.Context, Revision) error {
+	err := s.Wash(ctx(t), func(context.Context, catalog.Revision) error {
 		if pieces++; pieces > 3 {
 			return late
 		}
@@ -166,7 +167,7 @@ func TestOldSecretsAreWashedOff(t *testing.T) {
 
 func TestSecretsOfABackup(t *testing.T) {
 	root := sealkey.New()
-	backupOf := func(roots ...sealkey.Key) (*Key, []Record) {
+	backupOf := func(roots ...sealkey.Key) (*catalog.Key, []Record) {
 		b := startBrokerThat(t, true)
 		s, m := b.keyed(MirrorOptions{}, roots...)
 		k := newKey(t, s)
@@ -199,7 +200,7 @@ func TestRulesKnowTheirSealedTags(t *testing.T) {
 		t.Fatal(err)
 	}
 	unlock(m, sealkey.New())
-	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))
+	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))
 	must[int](t)(s.SealRecords(ctx(t), b.sync(s, m)))
 	ring := b.sync(s, m).Seals()
 	_, node := b.keyed(MirrorOptions{})
@@ -226,12 +227,12 @@ func TestARestoreKeepsYoungerKeys(t *testing.T) {
 	}
 	plain := export()
 	unlock(m, root)
-	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
+	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
 	must[int](t)(s.SealRecords(ctx(t), m.View()))
 	sealed := export()
-	must[Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Create("payroll") }))
+	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Create("payroll") }))
 	for _, old := range [][]byte{sealed, plain} {
-		must[Revision](t)(b.store().Restore(ctx(t), bytes.NewReader(old), true))
+		must[catalog.Revision](t)(b.store().Restore(ctx(t), bytes.NewReader(old), true))
 		_, fresh := b.keyed(MirrorOptions{}, root)
 		if _, err := fresh.View().Seals().ByName("payroll"); err != nil || fresh.View().Key(k.ID).Secret != k.Secret {
 			t.Errorf("after a restore: %v", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -199,7 +200,7 @@ func validRecordKey(key string) error {
 // it repeats the same compare-and-set, which can take effect only once, and
 // recognises its own record; so it ends up knowing, unless time runs out or
 // somebody changed the record meanwhile.
-func (s *Store) write(ctx context.Context, key string, e entry, expect Revision) (Revision, error) {
+func (s *Store) write(ctx context.Context, key string, e entry, expect catalog.Revision) (catalog.Revision, error) {
 	known, err := s.known()
 	if err != nil {
 		return 0, err
@@ -208,7 +209,7 @@ func (s *Store) write(ctx context.Context, key string, e entry, expect Revision)
 }
 
 // writeAfter is write to a stream that must have come past the revision known.
-func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, known Revision) (Revision, error) {
+func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, known catalog.Revision) (catalog.Revision, error) {
 	if err := validRecordKey(key); err != nil {
 		return 0, err
 	}
@@ -248,7 +249,7 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 
 // known is the newest revision that the mirror has seen. Errors: Unavailable, the
 // stream is not to be trusted.
-func (s *Store) known() (Revision, error) {
+func (s *Store) known() (catalog.Revision, error) {
 	if s.mirror == nil {
 		return 0, nil
 	}
@@ -259,7 +260,7 @@ func (s *Store) known() (Revision, error) {
 }
 
 // settle decides what became of a write whose answer was lost.
-func (s *Store) settle(ctx context.Context, key string, e entry, expect Revision) (Revision, error) {
+func (s *Store) settle(ctx context.Context, key string, e entry, expect catalog.Revision) (catalog.Revision, error) {
 	now, err := s.read(ctx, key)
 	switch {
 	case err != nil:
@@ -279,7 +280,7 @@ func isConflict(err error) bool {
 
 // load reads a record. A missing one is nil with the revision that a create
 // must expect.
-func load[T any](ctx context.Context, s *Store, key string) (*T, Revision, error) {
+func load[T any](ctx context.Context, s *Store, key string) (*T, catalog.Revision, error) {
 	v, e, err := loadEntry[T](ctx, s, key)
 	return v, e.rev, err
 }
@@ -301,7 +302,7 @@ func loadEntry[T any](ctx context.Context, s *Store, key string) (*T, entry, err
 }
 
 // put writes v as what follows revision expect, whatever was there: see rewrite.
-func (s *Store) put(ctx context.Context, key string, v any, expect Revision) (Revision, error) {
+func (s *Store) put(ctx context.Context, key string, v any, expect catalog.Revision) (catalog.Revision, error) {
 	undo, err := s.sealSecrets(ctx, key, v)
 	if err != nil {
 		return 0, err
@@ -315,7 +316,7 @@ func (s *Store) put(ctx context.Context, key string, v any, expect Revision) (Re
 }
 
 // rewrite writes v, which was read from e and changed since, in its place.
-func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (Revision, error) {
+func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (catalog.Revision, error) {
 	if e.marker {
 		return s.put(ctx, key, v, e.rev)
 	}
@@ -332,7 +333,7 @@ func rewrite[T any](ctx context.Context, s *Store, key string, v *T, e entry) (R
 }
 
 // create writes v where there is nothing. AlreadyExists otherwise.
-func create[T any](ctx context.Context, s *Store, key string, v *T) (Revision, error) {
+func create[T any](ctx context.Context, s *Store, key string, v *T) (catalog.Revision, error) {
 	now, expect, err := load[T](ctx, s, key)
 	if err != nil {
 		return 0, err
@@ -348,26 +349,23 @@ func create[T any](ctx context.Context, s *Store, key string, v *T) (Revision, e
 }
 
 // remove deletes what the key held at revision expect.
-func (s *Store) remove(ctx context.Context, key string, expect Revision) (Revision, error) {
+func (s *Store) remove(ctx context.Context, key string, expect catalog.Revision) (catalog.Revision, error) {
 	return s.write(ctx, key, entry{marker: true}, expect)
 }
 
-// errUnchanged, returned by a change, ends modify with nothing written.
-var errUnchanged = errors.New("unchanged")
-
 // modify applies change to a record until no other writer came between. When
 // there is no record it returns missing.
-func modify[T any](ctx context.Context, s *Store, key string, missing error, change func(*T) error) (*T, Revision, error) {
+func modify[T any](ctx context.Context, s *Store, key string, missing error, change func(*T) error) (*T, catalog.Revision, error) {
 	return modifyOr(ctx, s, key, func() (*T, error) { return nil, missing }, change)
 }
 
 // upsert is modify for a record that counts as its zero value while there is
 // none.
-func upsert[T any](ctx context.Context, s *Store, key string, change func(*T) error) (*T, Revision, error) {
+func upsert[T any](ctx context.Context, s *Store, key string, change func(*T) error) (*T, catalog.Revision, error) {
 	return modifyOr(ctx, s, key, func() (*T, error) { return new(T), nil }, change)
 }
 
-func modifyOr[T any](ctx context.Context, s *Store, key string, missing func() (*T, error), change func(*T) error) (*T, Revision, error) {
+func modifyOr[T any](ctx context.Context, s *Store, key string, missing func() (*T, error), change func(*T) error) (*T, catalog.Revision, error) {
 	for try := 0; ; try++ {
 		v, e, err := loadEntry[T](ctx, s, key)
 		if err == nil && v == nil {
@@ -376,7 +374,7 @@ func modifyOr[T any](ctx context.Context, s *Store, key string, missing func() (
 		if err != nil {
 			return nil, 0, err
 		}
-		if err := change(v); errors.Is(err, errUnchanged) {
+		if err := change(v); errors.Is(err, catalog.ErrUnchanged) {
 			return v, e.rev, nil
 		} else if err != nil {
 			return nil, 0, err

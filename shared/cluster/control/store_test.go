@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -50,13 +51,13 @@ func TestConcurrentAdminsLoseNoChange(t *testing.T) {
 	var wg sync.WaitGroup
 	keys := make([]string, admins)
 	for i := range admins {
-		k, _, err := s.CreateKey(ctx(t), Key{Name: "admin"})
+		k, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "admin"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		keys[i] = k.ID
 		wg.Go(func() {
-			if _, err := b.store().Allow(ctx(t), bucket.ID, k.ID, Permission{Read: true}); err != nil {
+			if _, err := b.store().Allow(ctx(t), bucket.ID, k.ID, catalog.Permission{Read: true}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -116,7 +117,7 @@ func TestTheIDOfADeletedBucketIsNotGivenAgain(t *testing.T) {
 	if _, err := s.Clear(ctx(t), b.sync(s, m), old.ID); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.put(ctx(t), keyOfAlias("left"), Alias{Bucket: old.ID}, 0); err != nil {
+	if _, err := s.put(ctx(t), keyOfAlias("left"), catalog.Alias{Bucket: old.ID}, 0); err != nil {
 		t.Fatal(err)
 	}
 	made, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "left"})
@@ -156,11 +157,11 @@ func TestDeletionSteps(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	now := time.Now()
-	k, _, err := s.CreateKey(ctx(t), Key{})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	bucket, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "doomed", Keys: map[string]Permission{k.ID: AllPermissions}})
+	bucket, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "doomed", Keys: map[string]catalog.Permission{k.ID: catalog.AllPermissions}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,7 +176,7 @@ func TestDeletionSteps(t *testing.T) {
 		t.Errorf("a second deletion began: %v", err)
 	}
 	// What else is changed of the bucket must not keep the mark there.
-	if _, err := s.Deny(ctx(t), bucket.ID, k.ID, Permission{Write: true}); err != nil {
+	if _, err := s.Deny(ctx(t), bucket.ID, k.ID, catalog.Permission{Write: true}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Unmark(ctx(t), bucket.ID, mark, now); err != nil {
@@ -191,7 +192,7 @@ func TestDeletionSteps(t *testing.T) {
 	if _, err := s.Condemn(ctx(t), bucket.ID, before, now); !fault.Is(err, fault.Conflict) {
 		t.Fatalf("a bucket was condemned by the mark of an earlier deletion: %v", err)
 	}
-	if _, err := s.Allow(ctx(t), bucket.ID, k.ID, AllPermissions); err != nil {
+	if _, err := s.Allow(ctx(t), bucket.ID, k.ID, catalog.AllPermissions); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Condemn(ctx(t), bucket.ID, mark, now); err != nil {
@@ -223,16 +224,16 @@ func TestDeletionSteps(t *testing.T) {
 func TestADeletedKeysRightsDoNotComeBack(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	k := Key{ID: "imported-key", Secret: NewSecret()}
+	k := catalog.Key{ID: "imported-key", Secret: catalog.NewSecret()}
 	if _, _, err := s.ImportKey(ctx(t), b.sync(s, m), k); err != nil {
 		t.Fatal(err)
 	}
-	bucket, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "held", Keys: map[string]Permission{k.ID: AllPermissions}})
+	bucket, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "held", Keys: map[string]catalog.Permission{k.ID: catalog.AllPermissions}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	// A deletion cut short after its first write.
-	_, rev, err := load[Key](ctx(t), s, keyOfKey(k.ID))
+	_, rev, err := load[catalog.Key](ctx(t), s, keyOfKey(k.ID))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +247,7 @@ func TestADeletedKeysRightsDoNotComeBack(t *testing.T) {
 	if got := v.Bucket(bucket.ID).Keys; len(got) != 0 {
 		t.Errorf("a new key inherited %v", got)
 	}
-	if _, err := s.Allow(ctx(t), bucket.ID, k.ID, AllPermissions); err != nil {
+	if _, err := s.Allow(ctx(t), bucket.ID, k.ID, catalog.AllPermissions); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), k.ID); err != nil {
@@ -264,11 +265,11 @@ func TestADeletedKeysRightsDoNotComeBack(t *testing.T) {
 func TestClusterIsBornOnce(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
-	first, _, err := s.CreateCluster(ctx(t), Cluster{ID: "one", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8})
+	first, _, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "one", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8})
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, _, err := s.CreateCluster(ctx(t), Cluster{ID: "two", Region: "elsewhere", ReplicationFactor: 3, PartitionBits: 8})
+	again, _, err := s.CreateCluster(ctx(t), catalog.Cluster{ID: "two", Region: "elsewhere", ReplicationFactor: 3, PartitionBits: 8})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -280,10 +281,10 @@ func TestClusterIsBornOnce(t *testing.T) {
 func TestConsistencyChanges(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	if _, err := s.SetConsistency(ctx(t), Degraded); !fault.Is(err, fault.NotFound) {
+	if _, err := s.SetConsistency(ctx(t), catalog.Degraded); !fault.Is(err, fault.NotFound) {
 		t.Errorf("before the cluster's birth: %v", err)
 	}
-	born := Cluster{ID: "one", Region: "hangar", ReplicationFactor: 3, PartitionBits: 8}
+	born := catalog.Cluster{ID: "one", Region: "hangar", ReplicationFactor: 3, PartitionBits: 8}
 	born.Consistency = "sloppy"
 	if _, _, err := s.CreateCluster(ctx(t), born); !fault.Is(err, fault.Invalid) {
 		t.Errorf("born with an unknown mode: %v", err)
@@ -293,9 +294,9 @@ func TestConsistencyChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
-		mode                Consistency
+		mode                catalog.Consistency
 		readsOne, writesOne bool
-	}{{Degraded, true, false}, {Dangerous, true, true}, {Consistent, false, false}} {
+	}{{catalog.Degraded, true, false}, {catalog.Dangerous, true, true}, {catalog.Consistent, false, false}} {
 		if _, err := s.SetConsistency(ctx(t), test.mode); err != nil {
 			t.Fatal(err)
 		}
@@ -316,7 +317,7 @@ func TestTokens(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	soon := time.Now().Add(time.Hour)
-	secret, tok, _, err := s.CreateToken(ctx(t), Token{Name: "ci", Scope: []string{"*"}, Expiration: &soon})
+	secret, tok, _, err := s.CreateToken(ctx(t), catalog.Token{Name: "ci", Scope: []string{"*"}, Expiration: &soon})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -354,28 +355,31 @@ func TestStoreErrorsHaveKinds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobody, nowhere := NewKeyID(), object.NewBucketID()
+	nobody, nowhere := catalog.NewKeyID(), object.NewBucketID()
 	for name, c := range map[string]struct {
 		want fault.Kind
 		do   func() error
 	}{
-		"bad bucket name":       {fault.Invalid, func() error { _, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "NO"}); return err }},
-		"allow unknown key":     {fault.NotFound, func() error { _, err := s.Allow(ctx(t), bucket.ID, nobody, AllPermissions); return err }},
-		"allow wildcard key":    {fault.NotFound, func() error { _, err := s.Allow(ctx(t), bucket.ID, ">", AllPermissions); return err }},
-		"deny unknown bucket":   {fault.NotFound, func() error { _, err := s.Deny(ctx(t), nowhere, nobody, AllPermissions); return err }},
-		"alias unknown bucket":  {fault.NotFound, func() error { _, err := s.AddAlias(ctx(t), nowhere, "name"); return err }},
-		"remove unknown alias":  {fault.NotFound, func() error { _, err := s.RemoveAlias(ctx(t), bucket.ID, "name"); return err }},
-		"local of unknown key":  {fault.NotFound, func() error { _, err := s.AddLocalAlias(ctx(t), bucket.ID, nobody, "name"); return err }},
-		"short secret":          {fault.Invalid, func() error { _, _, err := s.CreateKey(ctx(t), Key{Secret: "x"}); return err }},
-		"wildcard token":        {fault.NotFound, func() error { _, err := s.DeleteToken(ctx(t), "*"); return err }},
-		"update a missing key":  {fault.NotFound, func() error { _, _, err := s.UpdateKey(ctx(t), nobody, func(*Key) error { return nil }); return err }},
-		"stale compare-and-set": {fault.Conflict, func() error { _, err := s.put(ctx(t), keyLayout, Layout{}, 1<<40); return err }},
+		"bad bucket name":      {fault.Invalid, func() error { _, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "NO"}); return err }},
+		"allow unknown key":    {fault.NotFound, func() error { _, err := s.Allow(ctx(t), bucket.ID, nobody, catalog.AllPermissions); return err }},
+		"allow wildcard key":   {fault.NotFound, func() error { _, err := s.Allow(ctx(t), bucket.ID, ">", catalog.AllPermissions); return err }},
+		"deny unknown bucket":  {fault.NotFound, func() error { _, err := s.Deny(ctx(t), nowhere, nobody, catalog.AllPermissions); return err }},
+		"alias unknown bucket": {fault.NotFound, func() error { _, err := s.AddAlias(ctx(t), nowhere, "name"); return err }},
+		"remove unknown alias": {fault.NotFound, func() error { _, err := s.RemoveAlias(ctx(t), bucket.ID, "name"); return err }},
+		"local of unknown key": {fault.NotFound, func() error { _, err := s.AddLocalAlias(ctx(t), bucket.ID, nobody, "name"); return err }},
+		"short secret":         {fault.Invalid, func() error { _, _, err := s.CreateKey(ctx(t), catalog.Key{Secret: "x"}); return err }},
+		"wildcard token":       {fault.NotFound, func() error { _, err := s.DeleteToken(ctx(t), "*"); return err }},
+		"update a missing key": {fault.NotFound, func() error {
+			_, _, err := s.UpdateKey(ctx(t), nobody, func(*catalog.Key) error { return nil })
+			return err
+		}},
+		"stale compare-and-set": {fault.Conflict, func() error { _, err := s.put(ctx(t), keyLayout, catalog.Layout{}, 1<<40); return err }},
 	} {
 		if err := c.do(); !fault.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}
-	if _, err := s.Deny(ctx(t), bucket.ID, nobody, AllPermissions); err != nil {
+	if _, err := s.Deny(ctx(t), bucket.ID, nobody, catalog.AllPermissions); err != nil {
 		t.Errorf("denying what is not allowed: %v", err)
 	}
 }
@@ -387,9 +391,9 @@ func TestLayoutIsStagedAndApplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	changed := m.Changed()
-	role := Role{Node: object.NewNodeID(), Service: "meta", Zone: "a", CapacityBytes: 1}
-	if _, err := s.StageLayout(ctx(t), func(l *StagedLayout) error {
-		l.Changes = append(l.Changes, RoleChange{Node: role.Node, Role: &role})
+	role := catalog.Role{Node: object.NewNodeID(), Service: "meta", Zone: "a", CapacityBytes: 1}
+	if _, err := s.StageLayout(ctx(t), func(l *catalog.StagedLayout) error {
+		l.Changes = append(l.Changes, catalog.RoleChange{Node: role.Node, Role: &role})
 		return nil
 	}); err != nil {
 		t.Fatal(err)
@@ -406,10 +410,10 @@ func TestLayoutIsStagedAndApplied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.ApplyLayout(ctx(t), Layout{Version: 1, Roles: []Role{role}}, 0, staged); err != nil {
+	if _, err := s.ApplyLayout(ctx(t), catalog.Layout{Version: 1, Roles: []catalog.Role{role}}, 0, staged); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.ApplyLayout(ctx(t), Layout{Version: 1}, 0, staged); !fault.Is(err, fault.Conflict) {
+	if _, err := s.ApplyLayout(ctx(t), catalog.Layout{Version: 1}, 0, staged); !fault.Is(err, fault.Conflict) {
 		t.Errorf("applied twice: %v", err)
 	}
 	<-changed
@@ -425,11 +429,11 @@ func TestAStoppedServerIsUnavailable(t *testing.T) {
 	defer b.start("127.0.0.1:0")
 	short, cancel := contextWithTimeout(200 * time.Millisecond)
 	defer cancel()
-	_, _, err := s.CreateKey(short, Key{})
+	_, _, err := s.CreateKey(short, catalog.Key{})
 	if !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Indeterminate) {
 		t.Errorf("got %v", err)
 	}
-	if errors.Is(err, errUnchanged) {
+	if errors.Is(err, catalog.ErrUnchanged) {
 		t.Error("an internal error escaped")
 	}
 }

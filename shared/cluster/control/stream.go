@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -56,7 +57,7 @@ const (
 // keeps a copy answers for itself: led is false then, and others may know more.
 type extent struct {
 	created  time.Time
-	last     Revision
+	last     catalog.Revision
 	messages uint64 // records, with the markers of deleted ones
 	led      bool
 }
@@ -81,7 +82,7 @@ func ask(ctx context.Context, nc *nats.Conn, subject string, request []byte, out
 
 // order has JetStream store a message that takes effect only once, however often it
 // arrives. lost says that it may have taken effect although the error says otherwise.
-func order(ctx context.Context, nc *nats.Conn, m *nats.Msg) (rev Revision, lost bool, err error) {
+func order(ctx context.Context, nc *nats.Conn, m *nats.Msg) (rev catalog.Revision, lost bool, err error) {
 	var ack jetstream.PubAck
 	msg, unheard, err := insist(ctx, nc, m, func(answer *nats.Msg) bool { return readAnswer(answer, &ack) == nil })
 	if err == nil {
@@ -113,8 +114,8 @@ func readExtent(ctx context.Context, nc *nats.Conn, subject string) (extent, err
 	var info struct {
 		Created time.Time `json:"created"`
 		State   struct {
-			Messages uint64   `json:"messages"`
-			LastSeq  Revision `json:"last_seq"`
+			Messages uint64           `json:"messages"`
+			LastSeq  catalog.Revision `json:"last_seq"`
 		} `json:"state"`
 		Cluster *struct { // nil: there is one server
 			Leader string `json:"leader"`
@@ -136,9 +137,9 @@ func readLast(ctx context.Context, nc *nats.Conn, key string) (e entry, err erro
 	}
 	var got struct {
 		Message struct {
-			Sequence Revision `json:"seq"`
-			Header   []byte   `json:"hdrs"`
-			Data     []byte   `json:"data"`
+			Sequence catalog.Revision `json:"seq"`
+			Header   []byte           `json:"hdrs"`
+			Data     []byte           `json:"data"`
 		} `json:"message"`
 	}
 	if err := ask(ctx, nc, lastSubject, request, &got); err != nil {
@@ -161,7 +162,7 @@ var errGap = fault.New(fault.Unavailable, "a control record was lost on its way"
 // readFrom returns up to most records from a revision on, in order, and whether more
 // follow. Any replica may have answered: it may be behind. For each batch it goes
 // through all subjects, to say how many records are left.
-func readFrom(ctx context.Context, nc *nats.Conn, from Revision, most int) (records []record, more bool, err error) {
+func readFrom(ctx context.Context, nc *nats.Conn, from catalog.Revision, most int) (records []record, more bool, err error) {
 	sub, err := nc.SubscribeSync(nc.NewInbox())
 	if err != nil {
 		return nil, false, err
@@ -175,7 +176,7 @@ func readFrom(ctx context.Context, nc *nats.Conn, from Revision, most int) (reco
 	if err := nc.PublishRequest(ReadSubject, sub.Subject, request); err != nil {
 		return nil, false, err
 	}
-	last := Revision(0)
+	last := catalog.Revision(0)
 	for {
 		msg, err := sub.NextMsgWithContext(ctx)
 		if err != nil {
@@ -215,10 +216,10 @@ func recordOf(msg *nats.Msg) (r record, err error) {
 
 // readNear returns the first records of those from one revision to another, in order.
 // None may mean that the replica which was asked is behind.
-func readNear(ctx context.Context, nc *nats.Conn, from, to Revision) (records []record, err error) {
-	numbers := make([]Revision, min(to-from+1, numbersAtOnce))
+func readNear(ctx context.Context, nc *nats.Conn, from, to catalog.Revision) (records []record, err error) {
+	numbers := make([]catalog.Revision, min(to-from+1, numbersAtOnce))
 	for i := range numbers {
-		numbers[i] = from + Revision(i)
+		numbers[i] = from + catalog.Revision(i)
 	}
 	found, err := readFirst(ctx, nc, numbers)
 	for i, r := range found {
@@ -236,7 +237,7 @@ func readNear(ctx context.Context, nc *nats.Conn, from, to Revision) (records []
 // readFirst returns for each revision the first record from there on, nil where the
 // replica that was asked has none. All are asked for at once, and each costs the same
 // however many records there are.
-func readFirst(ctx context.Context, nc *nats.Conn, from []Revision) ([]*record, error) {
+func readFirst(ctx context.Context, nc *nats.Conn, from []catalog.Revision) ([]*record, error) {
 	inbox := nc.NewInbox() + "."
 	sub, err := nc.SubscribeSync(inbox + "*")
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -25,20 +26,17 @@ func validScope(scope []string) error {
 	return nil
 }
 
-// NoSuchToken is the error for an admin token that does not exist.
-func NoSuchToken(id string) error { return fault.Wrap(fault.NotFound, ErrNoSuchToken, "%q", id) }
-
 // CreateToken makes an admin token. The secret is "<id>.<random>"; it is
 // returned here and kept nowhere.
-func (s *Store) CreateToken(ctx context.Context, t Token) (secret string, made *Token, rev Revision, err error) {
+func (s *Store) CreateToken(ctx context.Context, t catalog.Token) (secret string, made *catalog.Token, rev catalog.Revision, err error) {
 	if err := validLabel("a token's name", t.Name); err != nil {
 		return "", nil, 0, err
 	}
 	if err := validScope(t.Scope); err != nil {
 		return "", nil, 0, err
 	}
-	t.ID = randomHex(12)
-	random := NewSecret()
+	t.ID = catalog.RandomHex(12)
+	random := catalog.NewSecret()
 	t.Hash = sha256.Sum256([]byte(random))
 	t.Created = time.Now().UTC()
 	rev, err = create(ctx, s, keyOfToken(t.ID), &t)
@@ -46,17 +44,17 @@ func (s *Store) CreateToken(ctx context.Context, t Token) (secret string, made *
 }
 
 // DeleteToken removes an admin token.
-func (s *Store) DeleteToken(ctx context.Context, id string) (Revision, error) {
+func (s *Store) DeleteToken(ctx context.Context, id string) (catalog.Revision, error) {
 	if validRecordKey(keyOfToken(id)) != nil {
-		return 0, NoSuchToken(id)
+		return 0, catalog.NoSuchToken(id)
 	}
 	for {
-		t, rev, err := load[Token](ctx, s, keyOfToken(id))
+		t, rev, err := load[catalog.Token](ctx, s, keyOfToken(id))
 		if err != nil {
 			return 0, err
 		}
 		if t == nil {
-			return 0, NoSuchToken(id)
+			return 0, catalog.NoSuchToken(id)
 		}
 		if rev, err = s.remove(ctx, keyOfToken(id), rev); !fault.Is(err, fault.Conflict) {
 			return rev, err
@@ -66,11 +64,11 @@ func (s *Store) DeleteToken(ctx context.Context, id string) (Revision, error) {
 
 // UpdateToken applies change to an admin token. Its id, hash and creation time
 // are not change's to touch.
-func (s *Store) UpdateToken(ctx context.Context, id string, change func(*Token) error) (*Token, Revision, error) {
+func (s *Store) UpdateToken(ctx context.Context, id string, change func(*catalog.Token) error) (*catalog.Token, catalog.Revision, error) {
 	if validRecordKey(keyOfToken(id)) != nil {
-		return nil, 0, NoSuchToken(id)
+		return nil, 0, catalog.NoSuchToken(id)
 	}
-	return modify(ctx, s, keyOfToken(id), NoSuchToken(id), func(t *Token) error {
+	return modify(ctx, s, keyOfToken(id), catalog.NoSuchToken(id), func(t *catalog.Token) error {
 		if err := change(t); err != nil {
 			return err
 		}
@@ -83,7 +81,7 @@ func (s *Store) UpdateToken(ctx context.Context, id string, change func(*Token) 
 
 // Authenticate returns the admin token that secret belongs to, nil when there
 // is none or it has expired. The comparison takes constant time.
-func (v *View) Authenticate(secret string, now time.Time) *Token {
+func (v *View) Authenticate(secret string, now time.Time) *catalog.Token {
 	id, random, ok := strings.Cut(secret, ".")
 	t := v.Token(id)
 	if !ok || t == nil || t.Expired(now) {

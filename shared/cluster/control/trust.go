@@ -7,6 +7,7 @@ import (
 	"errors"
 	"iter"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -18,7 +19,7 @@ import (
 
 // generation of a revision: it grows with each Restore, so that a state which was
 // restored is newer than all that was there before.
-func generation(r Revision) uint64 { return r >> generationBits }
+func generation(r catalog.Revision) uint64 { return r >> generationBits }
 
 const generationBits = 32
 
@@ -170,7 +171,7 @@ func Reason(why error) string {
 // Known is the cluster that this process knows, empty for none, and the newest
 // revision of its control state that it has seen. After a start it is what the copy
 // says until the stream is followed.
-func (m *Mirror) Known() (cluster string, revision Revision) {
+func (m *Mirror) Known() (cluster string, revision catalog.Revision) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {

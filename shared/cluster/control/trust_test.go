@@ -11,22 +11,23 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // born makes a cluster with a key in b, and a second key that is deleted again.
-func (b *broker) born(s *Store, m *Mirror, id string) (kept, gone *Key) {
+func (b *broker) born(s *Store, m *Mirror, id string) (kept, gone *catalog.Key) {
 	b.t.Helper()
-	if _, _, err := s.CreateCluster(ctx(b.t), Cluster{ID: id, Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
+	if _, _, err := s.CreateCluster(ctx(b.t), catalog.Cluster{ID: id, Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
 		b.t.Fatal(err)
 	}
 	var err error
-	if kept, _, err = s.CreateKey(ctx(b.t), Key{Name: "kept"}); err != nil {
+	if kept, _, err = s.CreateKey(ctx(b.t), catalog.Key{Name: "kept"}); err != nil {
 		b.t.Fatal(err)
 	}
-	if gone, _, err = s.CreateKey(ctx(b.t), Key{Name: "gone"}); err != nil {
+	if gone, _, err = s.CreateKey(ctx(b.t), catalog.Key{Name: "gone"}); err != nil {
 		b.t.Fatal(err)
 	}
 	b.sync(s, m)
@@ -117,7 +118,7 @@ func TestAnOldStreamIsNotFollowed(t *testing.T) {
 			t.Errorf("the %s mirror shows what the backup holds: %v, %v, %v at %d", what, v.Key(gone.ID), v.Key(kept.ID), v.Alias("since"), v.Revision)
 		}
 	}
-	if _, _, err := s.CreateKey(ctx(t), Key{Name: "lost"}); !fault.Is(err, fault.Unavailable) {
+	if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "lost"}); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("an old copy was changed: %v", err)
 	}
 	if _, err := s.Sync(ctx(t), m); !fault.Is(err, fault.Unavailable) {
@@ -150,7 +151,7 @@ func TestAnOldStreamThatGrew(t *testing.T) {
 		defer alone.Shutdown()
 		other := &broker{t: t, url: alone.ClientURL()}
 		for range 5 {
-			if _, err := other.store().TryLease(ctx(t), &Candidate{Holder: "h"}); err != nil {
+			if _, err := other.store().TryLease(ctx(t), &catalog.Candidate{Holder: "h"}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -174,7 +175,7 @@ func TestALostStreamIsNotForgotten(t *testing.T) {
 	}
 	doubted(t, m, fault.NotFound)
 	other := b.store()
-	if _, _, err := other.CreateCluster(ctx(t), Cluster{ID: "two", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
+	if _, _, err := other.CreateCluster(ctx(t), catalog.Cluster{ID: "two", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
 		t.Fatal(err)
 	}
 	doubted(t, m, fault.Invalid)
@@ -211,7 +212,7 @@ func TestRecover(t *testing.T) {
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), gone.ID); err != nil {
 		t.Fatal(err)
 	}
-	since, _, err := s.CreateKey(ctx(t), Key{Name: "since"})
+	since, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "since"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -257,7 +258,7 @@ func TestShelf(t *testing.T) {
 	}
 	began := time.Now()
 	for i := range 2 * olderCopies {
-		if _, _, err := s.CreateKey(ctx(t), Key{Name: "more"}); err != nil {
+		if _, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "more"}); err != nil {
 			t.Fatal(err)
 		}
 		b.sync(s, m)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -70,7 +71,7 @@ func TestUnknownFieldsStay(t *testing.T) {
 func TestEveryChangeKeepsUnknownFields(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
-	k, _, err := s.CreateKey(ctx(t), Key{Name: "k"})
+	k, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "k"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,31 +79,31 @@ func TestEveryChangeKeepsUnknownFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, token, _, err := s.CreateToken(ctx(t), Token{Name: "t"})
+	_, token, _, err := s.CreateToken(ctx(t), catalog.Token{Name: "t"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.ApplyLayout(ctx(t), Layout{Version: 1}, 0, 0); err != nil {
+	if _, err := s.ApplyLayout(ctx(t), catalog.Layout{Version: 1}, 0, 0); err != nil {
 		t.Fatal(err)
 	}
 	keys := []string{keyOfKey(k.ID), keyOfBucket(bkt.ID), keyOfToken(token.ID), keyLayout}
 	for _, key := range keys {
 		e := must[entry](t)(s.read(ctx(t), key))
 		e.value = []byte(strings.Replace(string(e.value), `"data":{`, `"data":{"later":{"a":[1]},`, 1))
-		must[Revision](t)(s.write(ctx(t), key, e, e.rev))
+		must[catalog.Revision](t)(s.write(ctx(t), key, e, e.rev))
 	}
-	must[Revision](t)(s.Allow(ctx(t), bkt.ID, k.ID, AllPermissions))
-	must[Revision](t)(s.Deny(ctx(t), bkt.ID, k.ID, Permission{Owner: true}))
-	must[Revision](t)(s.AddLocalAlias(ctx(t), bkt.ID, k.ID, "mine"))
-	if _, _, err := s.UpdateToken(ctx(t), token.ID, func(t *Token) error { t.Name = "u"; return nil }); err != nil {
+	must[catalog.Revision](t)(s.Allow(ctx(t), bkt.ID, k.ID, catalog.AllPermissions))
+	must[catalog.Revision](t)(s.Deny(ctx(t), bkt.ID, k.ID, catalog.Permission{Owner: true}))
+	must[catalog.Revision](t)(s.AddLocalAlias(ctx(t), bkt.ID, k.ID, "mine"))
+	if _, _, err := s.UpdateToken(ctx(t), token.ID, func(t *catalog.Token) error { t.Name = "u"; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	l, rev, err := s.Layout(ctx(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.Version, l.Roles = 2, []Role{{Node: object.NewNodeID(), Service: ServiceMeta, Zone: "z"}}
-	must[Revision](t)(s.ApplyLayout(ctx(t), *l, rev, 0))
+	l.Version, l.Roles = 2, []catalog.Role{{Node: object.NewNodeID(), Service: catalog.ServiceMeta, Zone: "z"}}
+	must[catalog.Revision](t)(s.ApplyLayout(ctx(t), *l, rev, 0))
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), k.ID); err != nil {
 		t.Fatal(err)
 	}

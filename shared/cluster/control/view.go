@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -16,20 +17,20 @@ import (
 // methods are safe for concurrent use and never wait for the network. The
 // records it returns are shared: callers must not change them.
 type View struct {
-	Revision Revision
+	Revision catalog.Revision
 	// Access is the revision of the last change of what decides who may do what:
 	// keys, buckets, aliases. A deletion is one. Never above Revision.
-	Access Revision
+	Access catalog.Revision
 	// Cluster is zero before the cluster was created.
-	Cluster Cluster
+	Cluster catalog.Cluster
 	// Layout, Staged, History, Lease, Ages, Lines and Backlog are nil when there is none.
-	Layout  *Layout
-	Staged  *StagedLayout
-	History *History
-	Lease   *Lease
-	Ages    *Ages
-	Lines   *Lines
-	Backlog *Backlog
+	Layout  *catalog.Layout
+	Staged  *catalog.StagedLayout
+	History *catalog.History
+	Lease   *catalog.Lease
+	Ages    *catalog.Ages
+	Lines   *catalog.Lines
+	Backlog *catalog.Backlog
 	// HadKeys says that there are access keys, or were and have been deleted.
 	HadKeys bool
 
@@ -37,9 +38,9 @@ type View struct {
 	roots   *atomic.Pointer[[]sealkey.Line] // see Mirror.Unlock; shared by all views of a mirror
 	records *records
 	links   *links
-	keys    *memory[Key]
-	buckets *memory[Bucket]
-	aliases *memory[Alias]
+	keys    *memory[catalog.Key]
+	buckets *memory[catalog.Bucket]
+	aliases *memory[catalog.Alias]
 	long    *sync.Map // key id → []named that took long to find
 }
 
@@ -49,14 +50,14 @@ type LocalAlias struct{ KeyID, Name string }
 // Named is a bucket under the name some key knows it by.
 type Named struct {
 	Name   string
-	Bucket *Bucket
+	Bucket *catalog.Bucket
 }
 
 // emptyView is what a mirror shows before it heard anything.
 func emptyView() *View {
 	return &View{
 		keyring: new(keyring), roots: new(atomic.Pointer[[]sealkey.Line]),
-		keys: new(memory[Key]), buckets: new(memory[Bucket]), aliases: new(memory[Alias]),
+		keys: new(memory[catalog.Key]), buckets: new(memory[catalog.Bucket]), aliases: new(memory[catalog.Alias]),
 	}
 }
 
@@ -70,10 +71,10 @@ func (v *View) Copies() int {
 }
 
 // AsOf returns Revision and Access.
-func (v *View) AsOf() (revision, access Revision) { return v.Revision, v.Access }
+func (v *View) AsOf() (revision, access catalog.Revision) { return v.Revision, v.Access }
 
 // Key returns an access key, nil when there is none.
-func (v *View) Key(id string) *Key {
+func (v *View) Key(id string) *catalog.Key {
 	if s, ok := get(v.records, prefixKey, id); ok && s.there() {
 		return v.keys.read(s, v.Seals())
 	}
@@ -87,7 +88,7 @@ func (v *View) has(id object.BucketID) bool {
 }
 
 // Bucket returns a bucket by id, nil when there is none.
-func (v *View) Bucket(id object.BucketID) *Bucket {
+func (v *View) Bucket(id object.BucketID) *catalog.Bucket {
 	if s, ok := get(v.records, keyOfBucket(id)); ok && s.there() {
 		return v.buckets.read(s, v.Seals())
 	}
@@ -95,7 +96,7 @@ func (v *View) Bucket(id object.BucketID) *Bucket {
 }
 
 // Alias returns the bucket with a global alias, nil when there is none.
-func (v *View) Alias(name string) *Bucket {
+func (v *View) Alias(name string) *catalog.Bucket {
 	if s, ok := get(v.records, prefixName, name); ok && s.there() {
 		if a := v.aliases.read(s, v.Seals()); a != nil {
 			return v.Bucket(a.Bucket)
@@ -107,7 +108,7 @@ func (v *View) Alias(name string) *Bucket {
 // Resolve finds a bucket by name as key (which may be nil) sees it: the hex id
 // first, then the key's own aliases, then global ones. It returns nil when nothing
 // answers to that name.
-func (v *View) Resolve(k *Key, name string) *Bucket {
+func (v *View) Resolve(k *catalog.Key, name string) *catalog.Bucket {
 	if b := v.byID(name); b != nil {
 		return b
 	}
@@ -137,7 +138,7 @@ func all[T any](v *View, prefix string, which func(stored) bool) (out []*T) {
 }
 
 // Keys lists all access keys, by id.
-func (v *View) Keys() []*Key { return all[Key](v, prefixKey, stored.there) }
+func (v *View) Keys() []*catalog.Key { return all[catalog.Key](v, prefixKey, stored.there) }
 
 // KeyCount returns how many access keys there are.
 func (v *View) KeyCount() (n int) {
@@ -150,7 +151,7 @@ func (v *View) KeyCount() (n int) {
 }
 
 // Buckets lists all buckets, by id. Where their ids will do, BucketIDs costs much less.
-func (v *View) Buckets() []*Bucket { return all[Bucket](v, prefixBkt, stored.there) }
+func (v *View) Buckets() []*catalog.Bucket { return all[catalog.Bucket](v, prefixBkt, stored.there) }
 
 // BucketIDs lists their ids.
 func (v *View) BucketIDs() (ids []object.BucketID) {
@@ -163,13 +164,13 @@ func (v *View) BucketIDs() (ids []object.BucketID) {
 }
 
 // Deleting lists buckets that are being deleted, which may be taken back.
-func (v *View) Deleting() []*Bucket {
-	return all[Bucket](v, prefixBkt, func(s stored) bool { return s.is(isDeleting) })
+func (v *View) Deleting() []*catalog.Bucket {
+	return all[catalog.Bucket](v, prefixBkt, func(s stored) bool { return s.is(isDeleting) })
 }
 
 // Deleted lists buckets whose deletion is decided and not yet cleared away.
-func (v *View) Deleted() []*Bucket {
-	return all[Bucket](v, prefixBkt, func(s stored) bool { return s.is(isDeleted) })
+func (v *View) Deleted() []*catalog.Bucket {
+	return all[catalog.Bucket](v, prefixBkt, func(s stored) bool { return s.is(isDeleted) })
 }
 
 // WasDeleted reports whether the deletion of a bucket is decided and not yet cleared
@@ -180,12 +181,12 @@ func (v *View) WasDeleted(id object.BucketID) bool {
 }
 
 // Tokens lists all admin tokens, by id.
-func (v *View) Tokens() []*Token { return all[Token](v, prefixTok, stored.there) }
+func (v *View) Tokens() []*catalog.Token { return all[catalog.Token](v, prefixTok, stored.there) }
 
 // Token returns an admin token, nil when there is none.
-func (v *View) Token(id string) *Token {
+func (v *View) Token(id string) *catalog.Token {
 	if s, ok := get(v.records, prefixTok, id); ok && s.there() {
-		if t, err := decodeRecord[Token](s.value()); err == nil {
+		if t, err := decodeRecord[catalog.Token](s.value()); err == nil {
 			return t
 		}
 	}
@@ -193,8 +194,8 @@ func (v *View) Token(id string) *Token {
 }
 
 // Beginning goes through the buckets whose id, written long, begins with a pattern.
-func (v *View) Beginning(pattern string) iter.Seq[*Bucket] {
-	return func(yield func(*Bucket) bool) {
+func (v *View) Beginning(pattern string) iter.Seq[*catalog.Bucket] {
+	return func(yield func(*catalog.Bucket) bool) {
 		short := pattern[:min(len(pattern), 2*bucketIDBytes)]
 		for s := range under(v.records, prefixBkt+short) {
 			if !s.there() {
@@ -244,7 +245,7 @@ func (v *View) rights(keyID string) iter.Seq[object.BucketID] {
 
 // Parts lists by bucket what the policy of a key lets it use: beginnings of the names of
 // objects.
-func (v *View) Parts(k *Key) map[object.BucketID][]string {
+func (v *View) Parts(k *catalog.Key) map[object.BucketID][]string {
 	if k == nil || k.Policy == nil {
 		return nil
 	}
@@ -268,7 +269,7 @@ func (v *View) ByPolicy(id object.BucketID) (keys []string) {
 
 // Known lists the buckets on which a key has any right or for which it has a name, by
 // id.
-func (v *View) Known(k *Key) (all []*Bucket) {
+func (v *View) Known(k *catalog.Key) (all []*catalog.Bucket) {
 	ids := slices.AppendSeq(slices.Collect(v.rights(k.ID)), maps.Keys(v.Parts(k)))
 	for _, id := range k.Aliases {
 		ids = append(ids, id)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -23,7 +24,7 @@ const (
 // Deleted markers of padding fill the present file, and then each record is written again as it
 // is, by compare-and-set. So a wash changes nothing, loses to any other writer, and may be cut
 // short and repeated. applied returns nil once all live processes have applied a revision.
-func (s *Store) Wash(ctx context.Context, applied func(context.Context, Revision) error) error {
+func (s *Store) Wash(ctx context.Context, applied func(context.Context, catalog.Revision) error) error {
 	secrets := s.seals().Stored().Secrets
 	rev, err := s.pad(ctx, applied)
 	if err != nil {
@@ -52,7 +53,7 @@ func (s *Store) Wash(ctx context.Context, applied func(context.Context, Revision
 // pad fills the present file of the stream, and returns the revision of an empty marker behind the
 // padding. Each piece waits until all have the piece before: a mirror that is n revisions behind
 // asks for the newest record n times, which would flood its line.
-func (s *Store) pad(ctx context.Context, applied func(context.Context, Revision) error) (Revision, error) {
+func (s *Store) pad(ctx context.Context, applied func(context.Context, catalog.Revision) error) (catalog.Revision, error) {
 	last, err := s.read(ctx, keyPadding)
 	if err != nil {
 		return 0, err
@@ -61,7 +62,7 @@ func (s *Store) pad(ctx context.Context, applied func(context.Context, Revision)
 	piece := entry{value: make([]byte, paddingBytes), marker: true}
 	err = applied(ctx, s.mirror.View().Revision)
 	for i := 0; i < paddings && err == nil; i++ {
-		var next Revision
+		var next catalog.Revision
 		if next, err = s.write(ctx, keyPadding, piece, rev); err == nil {
 			rev, filled = next, true
 			err = applied(ctx, rev)

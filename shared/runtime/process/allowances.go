@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -16,8 +16,8 @@ type Allowances struct {
 
 // allowances are those of a view.
 type allowances struct {
-	layout *control.Layout
-	lines  *control.Lines
+	layout *catalog.Layout
+	lines  *catalog.Lines
 	at     *allowance.Map
 }
 

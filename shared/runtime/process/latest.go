@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -104,7 +104,7 @@ func (p *Process) onlyMember() bool {
 }
 
 // oldState says that others know a newer control state than what NATS holds.
-func oldState(revision, known control.Revision) error {
+func oldState(revision, known catalog.Revision) error {
 	return fmt.Errorf("NATS holds an old copy of the control state: it ends at revision %d, and others know %d; %s", revision, known, RestoreAdvice)
 }
 

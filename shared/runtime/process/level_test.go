@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -22,7 +23,7 @@ func TestTooOldForTheCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := store.CreateCluster(ctx, control.Cluster{ID: "one", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
+	if _, _, err := store.CreateCluster(ctx, catalog.Cluster{ID: "one", Region: "r", ReplicationFactor: 1, PartitionBits: 1}); err != nil {
 		t.Fatal(err)
 	}
 	join := func() *Process {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -48,7 +49,7 @@ func TestData(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		v := &control.View{Cluster: control.Cluster{ID: "ours"}, Layout: &control.Layout{Meta: layout.Ring{Nodes: []object.NodeID{other}}}}
+		v := &control.View{Cluster: catalog.Cluster{ID: "ours"}, Layout: &catalog.Layout{Meta: layout.Ring{Nodes: []object.NodeID{other}}}}
 		if c.member {
 			v.Layout.Meta.Nodes = append(v.Layout.Meta.Nodes, node)
 		}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -84,7 +85,7 @@ type Identity struct {
 	Guest bool
 	// Await answers barriers: it returns once a revision is in force here.
 	// Nil waits for the mirror.
-	Await func(ctx context.Context, rev control.Revision) error
+	Await func(ctx context.Context, rev catalog.Revision) error
 	// Failing says why the node should not be relied on to store anything; it
 	// does not wait. Nil: there is nothing to say.
 	Failing func() error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -59,7 +60,7 @@ func (r Rings) Near(zone string) func(object.NodeID) bool {
 // Zone is where a node stands by the layout in force, "" if that does not say.
 func (r Rings) Zone(n object.NodeID) string {
 	if l := r.Mirror.View().Layout; l != nil {
-		if i := slices.IndexFunc(l.Roles, func(role control.Role) bool { return role.Node == n }); i >= 0 {
+		if i := slices.IndexFunc(l.Roles, func(role catalog.Role) bool { return role.Node == n }); i >= 0 {
 			return l.Roles[i].Zone
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -52,7 +53,7 @@ func TestChangesHaveNoSecrets(t *testing.T) {
 // TestEntriesOutliveTheProcess: a change that is made while the metadata takes nothing is in the
 // log after a crash, once, and the spool file is gone.
 func TestEntriesOutliveTheProcess(t *testing.T) {
-	view := &control.View{Cluster: control.Cluster{Level: feature.Replicas}}
+	view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}}
 	o := Options{
 		Rows: metatest.NewRows(), View: func() *control.View { return view }, Dir: t.TempDir(), Stored: func(object.BucketID) {},
 		Now: time.Now, Log: slog.New(slog.DiscardHandler),
@@ -64,7 +65,7 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 	change(New(o), "UpdateClusterLayout")
 	second := New(o)
 	change(second, "RevertClusterLayout")
-	view.Layout = &control.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}
+	view.Layout = &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}
 	change(second, "ApplyClusterLayout")
 	if _, err := os.Stat(second.spoolPath()); err == nil {
 		t.Error("the spool file is still there")
@@ -79,7 +80,7 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 // entries that are too old.
 func TestKeeper(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		view := &control.View{Cluster: control.Cluster{Level: feature.Replicas}, Layout: &control.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
+		view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
 		a := New(Options{
 			Rows: metatest.NewRows(), View: func() *control.View { return view }, Stored: func(object.BucketID) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 		})

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -70,13 +70,13 @@ func Decide(service string, ring *layout.Ring, lowsEpoch uint64, skip []object.N
 	switch {
 	case !c.fenced():
 		c.plan.Phase = adminv2.Fencing
-	case service == control.ServiceMeta && lowsEpoch != ring.Epoch:
+	case service == catalog.ServiceMeta && lowsEpoch != ring.Epoch:
 		c.plan.Phase = adminv2.Marking
 		c.mark()
 	case c.plan.Done < c.plan.Total:
 		c.plan.Phase = adminv2.Copying
 		c.order()
-	case service == control.ServiceMeta && !c.counted():
+	case service == catalog.ServiceMeta && !c.counted():
 		c.plan.Phase = adminv2.Copying
 	default:
 		c.plan.Phase, c.plan.End = adminv2.Ending, true
@@ -204,7 +204,7 @@ func (c *change) count() {
 // next member says so for itself, those that held them before included: one that
 // an earlier change skipped may lack what it never brought.
 func (c *change) inPlace(p layout.Partition) bool {
-	if c.service == control.ServiceMeta {
+	if c.service == catalog.ServiceMeta {
 		return len(c.seen.done[p]) > 0
 	}
 	return len(c.unfilled(p)) == 0
@@ -249,7 +249,7 @@ func prefixed(prefix, s string) string {
 // workers are the nodes to order p from: for blocks all that are to hold it, for
 // rows one of the next members.
 func (c *change) workers(p layout.Partition) []object.NodeID {
-	if c.service == control.ServiceBlocks {
+	if c.service == catalog.ServiceBlocks {
 		return c.unfilled(p)
 	}
 	gains := c.ring.Gains(p)

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -43,7 +43,7 @@ func marks(time int64) map[layout.Partition]json.RawMessage {
 }
 
 func TestNothingMovesBeforeTheFence(t *testing.T) {
-	for _, service := range control.StorageServices {
+	for _, service := range catalog.StorageServices {
 		s := NewSeen(2)
 		for _, step := range []struct {
 			adopted []byte
@@ -79,17 +79,17 @@ func TestMarksComeFromAMajority(t *testing.T) {
 	s := NewSeen(2)
 	adopts(s, nil, 1, 4, 5)
 	adopts(s, marks(3), 2)
-	p := Decide(control.ServiceMeta, oneRing(), 0, nil, s)
+	p := Decide(catalog.ServiceMeta, oneRing(), 0, nil, s)
 	if p.Phase != adminv2.Marking || p.Marks != nil || len(p.Orders) > 0 || len(p.Waiting) != 2 || len(p.Adopt) != 2 {
 		t.Errorf("with the marks of one: %+v", p)
 	}
 	adopts(s, marks(9), 4) // no member before: counts for nothing
 	s.Adopted(id(1), nodeapi.Adopted{Epoch: 3, Marks: marks(9)})
-	if p = Decide(control.ServiceMeta, oneRing(), 0, nil, s); p.Marks != nil {
+	if p = Decide(catalog.ServiceMeta, oneRing(), 0, nil, s); p.Marks != nil {
 		t.Errorf("with marks of others and of another epoch: %+v", p)
 	}
 	adopts(s, marks(5), 3)
-	p = Decide(control.ServiceMeta, oneRing(), 0, nil, s)
+	p = Decide(catalog.ServiceMeta, oneRing(), 0, nil, s)
 	want := map[layout.Partition]register.Tag{0: {Time: 5}, 1: {Time: 5}}
 	if d := cmp.Diff(want, p.Marks); d != "" || len(p.Orders) > 0 {
 		t.Errorf("marks (-want +got):\n%s", d)
@@ -104,26 +104,26 @@ func TestWhoBringsWhat(t *testing.T) {
 	s := NewSeen(2)
 	adopts(s, marks(1), 1, 2, 3, 4, 5)
 	part := []layout.Partition{0}
-	p := Decide(control.ServiceMeta, oneRing(), 2, nil, s)
+	p := Decide(catalog.ServiceMeta, oneRing(), 2, nil, s)
 	if len(p.Orders) != 1 || len(p.Orders[id(4)])+len(p.Orders[id(5)]) != 1 {
 		t.Errorf("rows: %v", p.Orders)
 	}
 	s.Failed(id(4), errors.New("gone"))
-	if p = Decide(control.ServiceMeta, oneRing(), 2, nil, s); len(p.Orders[id(5)]) != 1 {
+	if p = Decide(catalog.ServiceMeta, oneRing(), 2, nil, s); len(p.Orders[id(5)]) != 1 {
 		t.Errorf("rows, one gaining node down: %v", p.Orders)
 	}
 	s.Failed(id(5), errors.New("gone"))
-	if p = Decide(control.ServiceMeta, oneRing(), 2, nil, s); len(p.Orders[id(1)]) != 1 || len(p.Adopt) != 2 {
+	if p = Decide(catalog.ServiceMeta, oneRing(), 2, nil, s); len(p.Orders[id(1)]) != 1 || len(p.Adopt) != 2 {
 		t.Errorf("rows, both down: %+v", p)
 	}
 	s.Moved(id(1), part, nodeapi.Progress{Epoch: 2, Done: []layout.Partition{0}})
-	if p = Decide(control.ServiceMeta, oneRing(), 2, nil, s); !p.End || p.Done != 1 {
+	if p = Decide(catalog.ServiceMeta, oneRing(), 2, nil, s); !p.End || p.Done != 1 {
 		t.Errorf("rows, done: %+v", p)
 	}
 
 	s = NewSeen(2)
 	adopts(s, nil, 1, 2, 3, 4, 5)
-	if p = Decide(control.ServiceBlocks, oneRing(), 0, nil, s); len(p.Orders[id(4)]) != 1 || len(p.Orders[id(5)]) != 1 || len(p.Orders[id(1)]) != 1 || len(p.Orders) != 3 {
+	if p = Decide(catalog.ServiceBlocks, oneRing(), 0, nil, s); len(p.Orders[id(4)]) != 1 || len(p.Orders[id(5)]) != 1 || len(p.Orders[id(1)]) != 1 || len(p.Orders) != 3 {
 		t.Errorf("blocks: %v", p.Orders)
 	}
 	s.Moved(id(1), part, nodeapi.Progress{Epoch: 2, Done: []layout.Partition{0}}) // it may have been skipped when it joined
@@ -131,11 +131,11 @@ func TestWhoBringsWhat(t *testing.T) {
 	s.Moved(id(5), part, nodeapi.Progress{Epoch: 1, Done: []layout.Partition{0}})
 	s.Moved(id(5), nil, nodeapi.Progress{Epoch: 2, Done: []layout.Partition{0}})
 	s.Failed(id(5), errors.New("gone"))
-	p = Decide(control.ServiceBlocks, oneRing(), 0, nil, s)
+	p = Decide(catalog.ServiceBlocks, oneRing(), 0, nil, s)
 	if p.End || len(p.Orders) != 1 || len(p.Waiting) != 1 || p.Waiting[0].Node != id(5) {
 		t.Errorf("blocks, one of two done: %+v", p)
 	}
-	if p = Decide(control.ServiceBlocks, oneRing(), 0, []object.NodeID{id(5)}, s); !p.End {
+	if p = Decide(catalog.ServiceBlocks, oneRing(), 0, []object.NodeID{id(5)}, s); !p.End {
 		t.Errorf("blocks, the other skipped: %+v", p)
 	}
 }
@@ -158,7 +158,7 @@ func TestAWorkerInVainIsReplaced(t *testing.T) {
 
 func worker(t *testing.T, s *Seen) object.NodeID {
 	t.Helper()
-	p := Decide(control.ServiceMeta, oneRing(), 2, nil, s)
+	p := Decide(catalog.ServiceMeta, oneRing(), 2, nil, s)
 	for n := range p.Orders {
 		return n
 	}

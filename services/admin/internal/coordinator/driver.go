@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -48,7 +49,7 @@ type Options struct {
 // concurrent use.
 type Driver struct {
 	o         Options
-	candidate *control.Candidate // of the goroutine of Run
+	candidate *catalog.Candidate // of the goroutine of Run
 	renewed   time.Time          // when the lease was last renewed; of Run
 	leading   atomic.Bool
 	status    atomic.Pointer[Status] // nil unless leading
@@ -77,7 +78,7 @@ func New(o Options) *Driver {
 		o.Log = slog.Default()
 	}
 	return &Driver{
-		o: o, candidate: &control.Candidate{Holder: rand.Text(), Node: o.Node},
+		o: o, candidate: &catalog.Candidate{Holder: rand.Text(), Node: o.Node},
 		seen: map[string]*Seen{}, pace: map[string]*pace{}, retryAt: map[nodeOf]time.Time{},
 	}
 }
@@ -128,13 +129,13 @@ func (d *Driver) Run(ctx context.Context) error {
 // lead reports whether this process holds the lease, which it renews in time.
 func (d *Driver) lead(ctx context.Context) bool {
 	now := time.Now()
-	if d.leading.Load() && now.Sub(d.renewed) < control.LeaseRenewal {
+	if d.leading.Load() && now.Sub(d.renewed) < catalog.LeaseRenewal {
 		return true
 	}
 	held, err := d.o.Store.TryLease(ctx, d.candidate)
 	switch {
 	case err != nil: // holds as long as nobody else can have taken it
-		held = d.leading.Load() && now.Sub(d.renewed) < control.LeaseExpiry
+		held = d.leading.Load() && now.Sub(d.renewed) < catalog.LeaseExpiry
 	case held:
 		d.renewed = now
 	}
@@ -162,9 +163,9 @@ func (d *Driver) giveUp(ctx context.Context) {
 
 // round takes each joint ring one step further. It reports whether something
 // changed that makes the next step worth taking at once.
-func (d *Driver) round(ctx context.Context, l *control.Layout) (quick bool) {
+func (d *Driver) round(ctx context.Context, l *catalog.Layout) (quick bool) {
 	status := &Status{Version: l.Version, Began: l.Change.Began}
-	for _, service := range control.StorageServices {
+	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		if !ring.Joint() {
 			continue
@@ -189,7 +190,7 @@ func (d *Driver) round(ctx context.Context, l *control.Layout) (quick bool) {
 // write makes the change of the record that a plan asks for, if any.
 func (d *Driver) write(ctx context.Context, service string, epoch uint64, plan Plan) {
 	var (
-		l     *control.Layout
+		l     *catalog.Layout
 		ended bool
 		err   error
 	)
@@ -261,17 +262,17 @@ func (d *Driver) ask(ctx context.Context, service string, plan Plan, skip []obje
 // rest sees to what follows a change: that the history is kept, and that it is
 // known when those who left may be switched off. Every process does so for
 // itself. It returns when to look again.
-func (d *Driver) rest(ctx context.Context, l *control.Layout) time.Duration {
+func (d *Driver) rest(ctx context.Context, l *catalog.Layout) time.Duration {
 	clear(d.seen)
 	clear(d.pace)
 	clear(d.retryAt)
-	if h := d.o.Mirror.View().History; h.Last() == nil || h.Last().Version < l.Version || h.Last().Status == control.LayoutChanging {
+	if h := d.o.Mirror.View().History; h.Last() == nil || h.Last().Version < l.Version || h.Last().Status == catalog.LayoutChanging {
 		if _, err := d.o.Store.NoteLayout(ctx, l, time.Now()); err != nil {
 			d.o.Log.WarnContext(ctx, "the layout is missing in the history", "version", l.Version, "error", err)
 		}
 	}
 	wait := time.Duration(1<<63 - 1)
-	for i, service := range control.StorageServices {
+	for i, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		if ring.Epoch < 2 || d.settled[i].Load() == ring.Epoch {
 			continue // nobody has left before the second epoch
@@ -299,7 +300,7 @@ func (d *Driver) settle(ctx context.Context, service string, ring *layout.Ring) 
 // Settled returns the epoch at rest of a service that majorities are known to
 // have adopted: nodes that it does not have may be switched off.
 func (d *Driver) Settled(service string) uint64 {
-	for i, s := range control.StorageServices {
+	for i, s := range catalog.StorageServices {
 		if s == service {
 			return d.settled[i].Load()
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -30,7 +30,7 @@ const (
 // What it keeps is by cell: a partition is one of them or, before a split, two.
 type model struct {
 	rng     *rand.Rand
-	layout  control.Layout // the record
+	layout  catalog.Layout // the record
 	nodes   map[string][]*modelNode
 	drivers []*modelDriver
 	acked   map[string][]map[int]bool // by service and cell: what must never be lost
@@ -71,7 +71,7 @@ type modelHeld struct {
 }
 
 type modelDriver struct {
-	view control.Layout // may be old
+	view catalog.Layout // may be old
 	seen map[string]*Seen
 }
 
@@ -83,7 +83,7 @@ func (m *model) begin(seed uint64) *model {
 		rng: rand.New(rand.NewPCG(seed, 7)), nodes: map[string][]*modelNode{}, acked: map[string][]map[int]bool{},
 		forgot: make([]register.Tag, 1<<cellBits),
 	}
-	for s, service := range control.StorageServices {
+	for s, service := range catalog.StorageServices {
 		for i := range modelNodes {
 			n := &modelNode{lows: make([]register.Tag, 1<<cellBits), got: map[layout.Partition]bool{}, held: map[layout.Partition]modelHeld{}, sure: map[layout.Partition]bool{}}
 			n.id[0], n.id[1] = byte(s+1), byte(i+1)
@@ -146,8 +146,8 @@ func partOf(r *layout.Ring, cell int) layout.Partition {
 }
 
 func (m *model) apply() {
-	next, err := m.layout.Begin(control.Placement{
-		Bits: modelBits, Meta: m.assignment(control.ServiceMeta), Blocks: m.assignment(control.ServiceBlocks),
+	next, err := m.layout.Begin(catalog.Placement{
+		Bits: modelBits, Meta: m.assignment(catalog.ServiceMeta), Blocks: m.assignment(catalog.ServiceBlocks),
 	}, time.Unix(1, 0))
 	if err == nil {
 		m.layout = next
@@ -155,12 +155,12 @@ func (m *model) apply() {
 }
 
 // write changes the record as a compare-and-set does.
-func (m *model) write(change func(*control.Layout) error) bool {
+func (m *model) write(change func(*catalog.Layout) error) bool {
 	b, err := json.Marshal(m.layout)
 	if err != nil {
 		panic(err)
 	}
-	var next control.Layout
+	var next catalog.Layout
 	if err := json.Unmarshal(b, &next); err != nil {
 		panic(err)
 	}
@@ -198,7 +198,7 @@ func (m *model) quorum(service string, sets []layout.ReplicaSet, ok func(*modelN
 
 // client writes an item, or raises a low mark, under the ring of some epoch.
 func (m *model) client() {
-	service, cell := control.StorageServices[m.rng.IntN(2)], m.rng.IntN(1<<cellBits)
+	service, cell := catalog.StorageServices[m.rng.IntN(2)], m.rng.IntN(1<<cellBits)
 	l := m.drivers[m.rng.IntN(len(m.drivers))].view // old as it may be
 	if l.Version == 0 {
 		return
@@ -212,10 +212,10 @@ func (m *model) client() {
 		}
 		n.adopt(ring.Epoch)
 		joined, _ := ring.JoinedAt(p, n.id)
-		return service != control.ServiceMeta || joined < ring.Epoch || m.marked(n, p, ring)
+		return service != catalog.ServiceMeta || joined < ring.Epoch || m.marked(n, p, ring)
 	}
 	mark := register.Tag{Time: int64(item)}
-	forget := service == control.ServiceMeta && m.rng.IntN(3) == 0
+	forget := service == catalog.ServiceMeta && m.rng.IntN(3) == 0
 	done := m.quorum(service, ring.Sets(p), serves, func(n *modelNode) {
 		if forget {
 			n.raise(cellsOf(ring, p), mark)
@@ -318,7 +318,7 @@ func (m *model) transferAsked(service string, id object.NodeID, t nodeapi.Transf
 
 // complete reports whether n has brought a partition that it gained.
 func (m *model) complete(service string, n *modelNode, ring *layout.Ring, p layout.Partition) bool {
-	if service == control.ServiceMeta {
+	if service == catalog.ServiceMeta {
 		return n.got[p]
 	}
 	return m.follow(n, ring, p).complete
@@ -345,7 +345,7 @@ func (m *model) follow(n *modelNode, ring *layout.Ring, p layout.Partition) mode
 // majority of the old set, whatever its members have adopted: the fence of the
 // driver has to be enough.
 func (m *model) bring(service string, n *modelNode, ring *layout.Ring, p layout.Partition) {
-	if service == control.ServiceBlocks {
+	if service == catalog.ServiceBlocks {
 		m.fill(n, ring, p)
 		return
 	}
@@ -383,7 +383,7 @@ func (m *model) fill(n *modelNode, ring *layout.Ring, p layout.Partition) {
 		}
 	}
 	for _, i := range m.rng.Perm(len(sources)) {
-		from := m.node(control.ServiceBlocks, sources[i])
+		from := m.node(catalog.ServiceBlocks, sources[i])
 		if from.down || from.dead || m.rng.IntN(10) == 0 {
 			continue
 		}
@@ -404,7 +404,7 @@ func (m *model) fill(n *modelNode, ring *layout.Ring, p layout.Partition) {
 
 // doubts reports whether n, which stays where copies become fewer, may lack what others had.
 func (m *model) doubts(service string, n *modelNode, ring *layout.Ring, p layout.Partition) bool {
-	return service == control.ServiceBlocks && !m.trusting && ring.Shrinks(p) && ring.Holds(p, n.id) && !n.sure[p]
+	return service == catalog.ServiceBlocks && !m.trusting && ring.Shrinks(p) && ring.Holds(p, n.id) && !n.sure[p]
 }
 
 // compare has n, which is complete, take what all others have that answer: so many that one
@@ -415,7 +415,7 @@ func (m *model) compare(n *modelNode, ring *layout.Ring, p layout.Partition) {
 		return
 	}
 	for _, id := range set {
-		from := m.node(control.ServiceBlocks, id)
+		from := m.node(catalog.ServiceBlocks, id)
 		if from == n || from.down || from.dead || m.rng.IntN(10) == 0 {
 			continue
 		}
@@ -438,7 +438,7 @@ func (m *model) drive(d *modelDriver) {
 	if !l.Joint() {
 		return
 	}
-	for _, service := range control.StorageServices {
+	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		if !ring.Joint() {
 			continue
@@ -464,9 +464,9 @@ func (m *model) drive(d *modelDriver) {
 			}
 		}
 		if plan.Marks != nil {
-			m.write(func(l *control.Layout) error { return l.TakeLows(ring.Epoch, plan.Marks) })
+			m.write(func(l *catalog.Layout) error { return l.TakeLows(ring.Epoch, plan.Marks) })
 		}
-		if plan.End && m.write(func(l *control.Layout) error { return l.EndRing(service, ring.Epoch) }) {
+		if plan.End && m.write(func(l *catalog.Layout) error { return l.EndRing(service, ring.Epoch) }) {
 			m.log = append(m.log, fmt.Sprintf("%s ends epoch %d", service, ring.Epoch))
 		}
 	}
@@ -474,7 +474,7 @@ func (m *model) drive(d *modelDriver) {
 
 // upset does what an operator or fate may do.
 func (m *model) upset() {
-	service := control.StorageServices[m.rng.IntN(2)]
+	service := catalog.StorageServices[m.rng.IntN(2)]
 	n := m.nodes[service][m.rng.IntN(modelNodes)]
 	switch m.rng.IntN(14) {
 	case 0, 1:
@@ -485,23 +485,23 @@ func (m *model) upset() {
 		m.drivers[m.rng.IntN(modelDrivers)] = &modelDriver{seen: map[string]*Seen{}, view: m.layout}
 	case 6:
 		if m.rng.IntN(4) == 0 {
-			m.write(func(l *control.Layout) error { return l.Abort(l.Version) })
+			m.write(func(l *catalog.Layout) error { return l.Abort(l.Version) })
 			m.log = append(m.log, "abort")
 		}
 	case 7:
-		if n.down && (service == control.ServiceMeta || !m.another(n)) {
+		if n.down && (service == catalog.ServiceMeta || !m.another(n)) {
 			m.skip(n)
 		}
 	case 8:
 		if m.layout.Blocks.Joint() && !m.copies { // a block node dies for good, one per service at most
-			if b := m.nodes[control.ServiceBlocks][m.rng.IntN(modelNodes)]; !m.another(b) && m.rng.IntN(10) == 0 {
+			if b := m.nodes[catalog.ServiceBlocks][m.rng.IntN(modelNodes)]; !m.another(b) && m.rng.IntN(10) == 0 {
 				b.dead = true
 				m.log = append(m.log, "death of "+b.id.String())
 			}
 		}
 	case 9, 10: // who has not got everything yet needs no order
 		ring := &m.layout.Blocks
-		b, p := m.nodes[control.ServiceBlocks][m.rng.IntN(modelNodes)], layout.Partition(m.rng.IntN(len(ring.Assign)))
+		b, p := m.nodes[catalog.ServiceBlocks][m.rng.IntN(modelNodes)], layout.Partition(m.rng.IntN(len(ring.Assign)))
 		if _, member := ring.JoinedAt(p, b.id); member && !b.down && !b.dead && !m.follow(b, ring, p).complete {
 			m.fill(b, ring, p)
 		}
@@ -513,7 +513,7 @@ func (m *model) upset() {
 // another reports whether a block node besides n is dead, or was declared dead
 // and lacks something: three copies outlive the loss of one, not of two.
 func (m *model) another(n *modelNode) bool {
-	return slices.ContainsFunc(m.nodes[control.ServiceBlocks], func(other *modelNode) bool {
+	return slices.ContainsFunc(m.nodes[catalog.ServiceBlocks], func(other *modelNode) bool {
 		return other != n && (other.dead || m.short(other))
 	})
 }
@@ -541,7 +541,7 @@ func (m *model) skip(n *modelNode) bool {
 	if Risk(&m.layout.Blocks, append(slices.Clone(m.layout.Change.Skip), n.id)) != nil {
 		return false
 	}
-	if m.write(func(l *control.Layout) error { return l.Skip(l.Version, []object.NodeID{n.id}) }) {
+	if m.write(func(l *catalog.Layout) error { return l.Skip(l.Version, []object.NodeID{n.id}) }) {
 		m.log = append(m.log, "skip "+n.id.String())
 	}
 	return true
@@ -552,7 +552,7 @@ func (m *model) check() error {
 	for cell := range 1 << cellBits {
 		part := partOf(&m.layout.Meta, cell)
 		sets := m.layout.Meta.Sets(part)
-		for item := range m.acked[control.ServiceMeta][cell] {
+		for item := range m.acked[catalog.ServiceMeta][cell] {
 			if !m.found(sets, func(n *modelNode) bool { return n.items[cell][item] }) {
 				return fmt.Errorf("row %d of cell %d is lost", item, cell)
 			}
@@ -564,7 +564,7 @@ func (m *model) check() error {
 			m.layout.Meta.Born != 0 && !m.found(sets[:1], func(n *modelNode) bool { return n.counted }) {
 			return fmt.Errorf("partition %d has left the other half, and nodes count both together", part)
 		}
-		for item := range m.acked[control.ServiceBlocks][cell] {
+		for item := range m.acked[catalog.ServiceBlocks][cell] {
 			if err := m.blockFound(cell, item); err != nil {
 				return err
 			}
@@ -589,7 +589,7 @@ func (m *model) found(sets []layout.ReplicaSet, has func(*modelNode) bool) bool 
 	for _, set := range sets {
 		have := 0
 		for _, id := range set {
-			if has(m.node(control.ServiceMeta, id)) {
+			if has(m.node(catalog.ServiceMeta, id)) {
 				have++
 			}
 		}
@@ -603,7 +603,7 @@ func (m *model) found(sets []layout.ReplicaSet, has func(*modelNode) bool) bool 
 func (m *model) blockFound(cell, item int) error {
 	for _, set := range m.layout.Blocks.Sets(partOf(&m.layout.Blocks, cell)) {
 		for _, id := range set {
-			if m.node(control.ServiceBlocks, id).items[cell][item] {
+			if m.node(catalog.ServiceBlocks, id).items[cell][item] {
 				return nil
 			}
 		}
@@ -627,10 +627,10 @@ func (m *model) play() error {
 		}
 	}
 	// Once everything but the dead is well, the change ends.
-	for _, n := range slices.Concat(m.nodes[control.ServiceMeta], m.nodes[control.ServiceBlocks]) {
+	for _, n := range slices.Concat(m.nodes[catalog.ServiceMeta], m.nodes[catalog.ServiceBlocks]) {
 		n.down = false
 		if n.dead && !m.skip(n) { // too many are skipped already: there is only the way back
-			m.write(func(l *control.Layout) error { return l.Abort(l.Version) })
+			m.write(func(l *catalog.Layout) error { return l.Abort(l.Version) })
 		}
 	}
 	for step := 0; m.layout.Joint(); step++ {

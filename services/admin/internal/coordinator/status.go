@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -62,7 +63,7 @@ func (d *Driver) Status(ctx context.Context, v *control.View) *Status {
 		return s
 	}
 	s := &Status{Version: l.Version, Began: l.Change.Began}
-	for _, service := range control.StorageServices {
+	for _, service := range catalog.StorageServices {
 		if ring := l.Ring(service); ring.Joint() {
 			nothing := Plan{Phase: adminv2.Fencing, Total: ring.Moves()}
 			nothing.Waiting = []adminv2.Waiting{{Reason: "for an admin process that drives the change", Partitions: nothing.Total}}

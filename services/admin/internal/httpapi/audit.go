@@ -16,7 +16,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/usage"
@@ -123,7 +123,7 @@ var unaudited = regexp.MustCompile(`^(Get|List|Plan|Preview|Connect|ExportRow|Im
 
 // beginEntry begins the audit entry of a request that may change something or is shown a secret.
 // The Request is nil for any other.
-func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, token *control.Token) (context.Context, *auditor.Request) {
+func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, token *catalog.Token) (context.Context, *auditor.Request) {
 	reveals := o.Name == secretScope && c.Query(withSecret.Name) == "true"
 	if o.Open || !reveals && (o.Method == http.MethodGet || unaudited.MatchString(o.Name)) {
 		return ctx, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/console"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 )
 
 // allows reports whether a token, which may be nil, opens an operation.
-func allows(t *control.Token, operation string) bool {
+func allows(t *catalog.Token, operation string) bool {
 	return t != nil && (operation == ownToken || t.Allows(operation))
 }
 
@@ -43,7 +43,7 @@ func equalToken(given string, want [32]byte) bool {
 // latter. While it cannot know whether that was revoked it opens nothing but
 // metrics, which tell why. A token that it does not know, or not with that scope, may
 // have been changed meanwhile.
-func (s *Server) admit(ctx context.Context, c *fiber.Ctx, operation string) (*control.Token, error) {
+func (s *Server) admit(ctx context.Context, c *fiber.Ctx, operation string) (*catalog.Token, error) {
 	secret := bearer(c)
 	if secret == "" {
 		return s.admitSession(ctx, c, operation)
@@ -69,7 +69,7 @@ func (s *Server) admit(ctx context.Context, c *fiber.Ctx, operation string) (*co
 }
 
 // admitSession lets in who is signed in at the console.
-func (s *Server) admitSession(ctx context.Context, c *fiber.Ctx, operation string) (*control.Token, error) {
+func (s *Server) admitSession(ctx context.Context, c *fiber.Ctx, operation string) (*catalog.Token, error) {
 	session, ok := s.session(c)
 	switch {
 	case !ok && operation == ownToken:

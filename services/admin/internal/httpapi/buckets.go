@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -34,7 +35,7 @@ func getBucketInfo(c call) (info adminv2.BucketInfo, err error) {
 		return info, err
 	}
 	v := c.s.ops.View()
-	var b *control.Bucket
+	var b *catalog.Bucket
 	switch by {
 	case "id":
 		var id object.BucketID
@@ -49,7 +50,7 @@ func getBucketInfo(c call) (info adminv2.BucketInfo, err error) {
 		return info, err
 	}
 	if b == nil {
-		return info, control.NoSuchBucket(value)
+		return info, catalog.NoSuchBucket(value)
 	}
 	info = wire.DescribeBucket(v, b)
 	return info, c.s.count(c.ctx, b.ID, &info)
@@ -57,7 +58,7 @@ func getBucketInfo(c call) (info adminv2.BucketInfo, err error) {
 
 // findBucket finds the bucket with an id or a global alias, else the one bucket whose id
 // begins with pattern.
-func findBucket(v *control.View, pattern string) (found *control.Bucket, err error) {
+func findBucket(v *control.View, pattern string) (found *catalog.Bucket, err error) {
 	if b := v.Resolve(nil, pattern); b != nil {
 		return b, nil
 	}
@@ -84,7 +85,7 @@ func changed(c call, id object.BucketID, r ops.Receipt, err error) (info adminv2
 	v := c.s.ops.View()
 	b := v.Bucket(id)
 	if b == nil {
-		return info, control.NoSuchBucket(id.String())
+		return info, catalog.NoSuchBucket(id.String())
 	}
 	info = wire.DescribeBucket(v, b)
 	if err := c.s.count(c.ctx, b.ID, &info); err != nil {
@@ -98,12 +99,12 @@ func createBucket(c call, in adminv2.NewBucket) (none adminv2.BucketInfo, _ erro
 	name := ""
 	if in.GlobalAlias != nil {
 		if name = *in.GlobalAlias; name == "" {
-			return none, control.ValidBucketName(name)
+			return none, catalog.ValidBucketName(name)
 		}
 	}
 	var local *ops.LocalAlias
 	if l := in.LocalAlias; l != nil {
-		local = &ops.LocalAlias{KeyID: l.AccessKeyID, Name: l.Alias, Allow: control.Permission(l.Allow)}
+		local = &ops.LocalAlias{KeyID: l.AccessKeyID, Name: l.Alias, Allow: catalog.Permission(l.Allow)}
 	}
 	b, receipt, err := c.s.ops.CreateBucket(c.ctx, name, local)
 	if err != nil {
@@ -218,7 +219,7 @@ func allowBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInf
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Allow(c.ctx, id, in.AccessKeyID, control.Permission(*in.Permissions))
+	r, err := c.s.ops.Allow(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
 	return changed(c, id, r, err)
 }
 
@@ -228,12 +229,12 @@ func denyBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo
 		err = checkPermissions(in)
 	}
 	if err == nil && c.s.ops.View().Key(in.AccessKeyID) == nil {
-		err = control.NoSuchKey(in.AccessKeyID)
+		err = catalog.NoSuchKey(in.AccessKeyID)
 	}
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Deny(c.ctx, id, in.AccessKeyID, control.Permission(*in.Permissions))
+	r, err := c.s.ops.Deny(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
 	return changed(c, id, r, err)
 }
 

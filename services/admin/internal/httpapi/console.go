@@ -20,6 +20,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -282,7 +283,7 @@ type identity struct {
 }
 
 // foldersOf finds what a key may use of buckets that it may not read as a whole.
-func foldersOf(v *control.View, k *control.Key) map[string][]string {
+func foldersOf(v *control.View, k *catalog.Key) map[string][]string {
 	parts, folders := v.Parts(k), map[string][]string{}
 	if len(parts) == 0 {
 		return nil
@@ -353,7 +354,7 @@ func (s *Server) sign(c *fiber.Ctx) error {
 }
 
 // actor is the access key that a request is made with.
-func (s *Server) actor(session console.Session, a console.Ask) (*control.Key, error) {
+func (s *Server) actor(session console.Session, a console.Ask) (*catalog.Key, error) {
 	v := s.ops.View()
 	if session.Kind == console.ByKey {
 		if k := v.Key(session.ID); k != nil {
@@ -366,7 +367,7 @@ func (s *Server) actor(session console.Session, a console.Ask) (*control.Key, er
 	}
 	b := v.Resolve(nil, a.Bucket)
 	if b == nil {
-		return nil, control.NoSuchBucket(a.Bucket)
+		return nil, catalog.NoSuchBucket(a.Bucket)
 	}
 	writes := a.Method != http.MethodGet && a.Method != http.MethodHead
 	for _, id := range slices.Sorted(maps.Keys(b.Keys)) {

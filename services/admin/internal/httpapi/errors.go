@@ -8,7 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -36,13 +36,13 @@ var specific = []struct {
 	status int
 	code   string
 }{
-	{control.ErrNoSuchBucket, http.StatusNotFound, "NoSuchBucket"},
-	{control.ErrNoSuchKey, http.StatusNotFound, "NoSuchAccessKey"},
-	{control.ErrNoSuchToken, http.StatusNotFound, "NoSuchAdminToken"},
+	{catalog.ErrNoSuchBucket, http.StatusNotFound, "NoSuchBucket"},
+	{catalog.ErrNoSuchKey, http.StatusNotFound, "NoSuchAccessKey"},
+	{catalog.ErrNoSuchToken, http.StatusNotFound, "NoSuchAdminToken"},
 	{ops.ErrNoSuchObject, http.StatusNotFound, "NoSuchKey"},
-	{control.ErrNameTaken, http.StatusConflict, "BucketAlreadyExists"},
-	{control.ErrKeyExists, http.StatusConflict, "KeyAlreadyExists"},
-	{control.ErrInvalidBucketName, http.StatusBadRequest, "InvalidBucketName"},
+	{catalog.ErrNameTaken, http.StatusConflict, "BucketAlreadyExists"},
+	{catalog.ErrKeyExists, http.StatusConflict, "KeyAlreadyExists"},
+	{catalog.ErrInvalidBucketName, http.StatusBadRequest, "InvalidBucketName"},
 }
 
 // general is the table of kinds.

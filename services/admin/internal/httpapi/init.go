@@ -5,7 +5,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -22,7 +22,7 @@ func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
 		if err != nil {
 			return out, invalid(fmt.Sprintf("%.100q is no id of a node", n.ID))
 		}
-		first.Roles = append(first.Roles, control.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
+		first.Roles = append(first.Roles, catalog.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
 	}
 	made, receipt, err := c.s.ops.Init(c.ctx, first, in.FormerSecret)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
 
@@ -39,14 +40,14 @@ func getKeyInfo(c call) (info adminv2.KeyInfo, err error) {
 		}
 	}
 	if k == nil {
-		return info, control.NoSuchKey(value)
+		return info, catalog.NoSuchKey(value)
 	}
 	return wire.DescribeKey(v, k, c.s.ops.Now(), secret), nil
 }
 
 // findKey finds the key with an id, else the one key whose id begins with pattern or
 // whose name is it.
-func findKey(v *control.View, pattern string) (found *control.Key, err error) {
+func findKey(v *control.View, pattern string) (found *catalog.Key, err error) {
 	if k := v.Key(pattern); k != nil {
 		return k, nil
 	}
@@ -69,7 +70,7 @@ func folderPolicy(v *control.View, f adminv2.KeyFolder) (json.RawMessage, error)
 	case err != nil:
 		return nil, err
 	case v.Bucket(id) == nil:
-		return nil, control.NoSuchBucket(f.BucketID)
+		return nil, catalog.NoSuchBucket(f.BucketID)
 	case !f.Read && !f.Write:
 		return nil, invalid("folder: give read, write or both")
 	case strings.ContainsAny(f.Prefix, "*?$"):
@@ -158,7 +159,7 @@ func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 	v := c.s.ops.View()
 	k := v.Key(id)
 	if k == nil {
-		return none, control.NoSuchKey(id) // it was deleted meanwhile
+		return none, catalog.NoSuchKey(id) // it was deleted meanwhile
 	}
 	return wire.DescribeKey(v, k, c.s.ops.Now(), false), nil
 }

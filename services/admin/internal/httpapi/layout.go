@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -23,13 +23,13 @@ func getClusterLayout(c call) (adminv2.ClusterLayout, error) {
 func presentLayout(c call) adminv2.ClusterLayout {
 	v := c.s.ops.View()
 	out := c.s.describeLayout(v.Layout, v.Staged)
-	out.Parameters.Consistency, out.Parameters.Copies = cmp.Or(v.Cluster.Consistency, control.Consistent), v.Copies()
+	out.Parameters.Consistency, out.Parameters.Copies = cmp.Or(v.Cluster.Consistency, catalog.Consistent), v.Copies()
 	out.Change = describeChange(c)
 	return out
 }
 
 // describeLayout writes a layout with the roles that nodes have without being given one.
-func (s *Server) describeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.ClusterLayout {
+func (s *Server) describeLayout(l *catalog.Layout, staged *catalog.StagedLayout) adminv2.ClusterLayout {
 	out := wire.DescribeLayout(l, staged)
 	for _, n := range s.ops.Nodes() {
 		role := wire.DescribeNode(n, s.ops.Now()).Role

@@ -11,7 +11,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -40,7 +40,7 @@ func page[T any](c call, all []T, id func(T) string) ([]T, error) {
 	return all[:min(limit, uint64(len(all)))], nil
 }
 
-func keyID(k *control.Key) string { return k.ID }
+func keyID(k *catalog.Key) string { return k.ID }
 
 // mostNamed is how many ids a request may name, so that its first lines stay short.
 const mostNamed = 100
@@ -64,14 +64,14 @@ func named[T any](c call, find func(id string) *T) (found []*T, ok bool, err err
 }
 
 // pageOfBuckets is page for buckets, whose ids have a form.
-func pageOfBuckets(c call, all []*control.Bucket) ([]*control.Bucket, error) {
+func pageOfBuckets(c call, all []*catalog.Bucket) ([]*catalog.Bucket, error) {
 	from := c.Query("offset")
 	if _, counts := skipped(from); from != "" && !counts && !wellFormed.MatchString(from) {
 		if _, err := parseBucket(from); err != nil {
 			return nil, err
 		}
 	}
-	return page(c, all, func(b *control.Bucket) string { return b.ID.Long() })
+	return page(c, all, func(b *catalog.Bucket) string { return b.ID.Long() })
 }
 
 func listKeysInfo(c call) ([]adminv2.KeyInfo, error) {
@@ -88,7 +88,7 @@ func listKeysInfo(c call) ([]adminv2.KeyInfo, error) {
 
 func listBucketsInfo(c call) ([]adminv2.BucketInfo, error) {
 	v := c.s.ops.View()
-	buckets, some, err := named(c, func(id string) *control.Bucket {
+	buckets, some, err := named(c, func(id string) *catalog.Bucket {
 		if b, err := parseBucket(id); err == nil {
 			return v.Bucket(b)
 		}

@@ -15,7 +15,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -117,7 +117,7 @@ type call struct {
 	s   *Server
 	// token is who asks, nil for the holder of the configured token, who may
 	// everything.
-	token *control.Token
+	token *catalog.Token
 	// maxBody is the most bytes that the body may have.
 	maxBody int
 	// entry is the request's entry in the audit log; nil if it has none.
@@ -148,7 +148,7 @@ func (s *Server) handler(o operation) fiber.Handler {
 func (s *Server) run(c *fiber.Ctx, o operation) error {
 	ctx, cancel := context.WithTimeout(context.Background(), o.timeout)
 	defer cancel()
-	var token *control.Token
+	var token *catalog.Token
 	if !o.Open {
 		var err error
 		if token, err = s.admit(ctx, c, o.Name); err != nil {
@@ -268,7 +268,7 @@ func parseBucket(text string) (object.BucketID, error) {
 	case err == nil:
 		return b, nil
 	case wellFormed.MatchString(text):
-		return b, control.NoSuchBucket(text)
+		return b, catalog.NoSuchBucket(text)
 	}
 	return b, invalid(fmt.Sprintf("%.100q is no id of a bucket: it has 64 digits, 0 to 9 and a to f", text))
 }

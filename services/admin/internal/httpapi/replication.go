@@ -5,6 +5,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -23,15 +24,15 @@ func replicationOperations() []operation {
 }
 
 // eachRemote visits the targets of the bucket that a call names, or of all buckets.
-func eachRemote(c call, visit func(*control.View, *control.Bucket, *control.Remote) error) error {
+func eachRemote(c call, visit func(*control.View, *catalog.Bucket, *catalog.Remote) error) error {
 	v := c.s.ops.View()
-	var buckets []*control.Bucket
+	var buckets []*catalog.Bucket
 	if text := c.Query("bucketId"); text == "" {
 		buckets = v.Replicated()
 	} else if id, err := parseBucket(text); err != nil {
 		return err
-	} else if buckets = []*control.Bucket{v.Bucket(id)}; buckets[0] == nil {
-		return control.NoSuchBucket(text)
+	} else if buckets = []*catalog.Bucket{v.Bucket(id)}; buckets[0] == nil {
+		return catalog.NoSuchBucket(text)
 	}
 	for _, b := range buckets {
 		for i := range b.Remotes {
@@ -45,7 +46,7 @@ func eachRemote(c call, visit func(*control.View, *control.Bucket, *control.Remo
 
 func listReplicationTargets(c call) (adminv2.ReplicationTargets, error) {
 	out := adminv2.ReplicationTargets{Targets: []adminv2.ReplicationTarget{}}
-	err := eachRemote(c, func(v *control.View, b *control.Bucket, r *control.Remote) error {
+	err := eachRemote(c, func(v *control.View, b *catalog.Bucket, r *catalog.Remote) error {
 		out.Targets = append(out.Targets, wire.DescribeRemote(v, b, r))
 		return nil
 	})
@@ -54,7 +55,7 @@ func listReplicationTargets(c call) (adminv2.ReplicationTargets, error) {
 
 func getReplicationStatus(c call) (adminv2.ReplicationStatuses, error) {
 	out := adminv2.ReplicationStatuses{Targets: []adminv2.ReplicationStatus{}}
-	err := eachRemote(c, func(v *control.View, b *control.Bucket, r *control.Remote) error {
+	err := eachRemote(c, func(v *control.View, b *catalog.Bucket, r *catalog.Remote) error {
 		s, err := c.s.ops.RemoteStatus(c.ctx, b, r)
 		out.Targets = append(out.Targets, wire.DescribeReplication(v, b, r, &s, c.s.ops.Now()))
 		return err

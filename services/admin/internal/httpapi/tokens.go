@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
 
@@ -57,13 +58,13 @@ func getAdminTokenInfo(c call) (info adminv2.TokenInfo, err error) {
 		}
 	}
 	if t == nil {
-		return info, control.NoSuchToken(value)
+		return info, catalog.NoSuchToken(value)
 	}
 	return wire.DescribeToken(t, c.s.ops.Now()), nil
 }
 
 // findToken finds the one token whose id begins with pattern, or whose name it is.
-func findToken(v *control.View, pattern string) (found *control.Token, err error) {
+func findToken(v *control.View, pattern string) (found *catalog.Token, err error) {
 	for _, t := range v.Tokens() {
 		if !strings.HasPrefix(t.ID, pattern) && !strings.EqualFold(t.Name, pattern) {
 			continue

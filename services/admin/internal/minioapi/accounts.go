@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -26,7 +26,7 @@ type account struct {
 // never is the expiration of an access key that has none, without which mc cannot list it.
 var never = time.Unix(0, 0).UTC()
 
-func (c *call) describeAccount(k *control.Key) account {
+func (c *call) describeAccount(k *catalog.Key) account {
 	a := account{ParentUser: k.Parent, AccountStatus: "on", ImpliedPolicy: k.Policy == nil, AccessKey: k.ID, Name: k.Name, Expiration: k.Expiration}
 	if k.Expired(c.Ops.Now()) {
 		a.AccountStatus = "off"
@@ -40,7 +40,7 @@ func (c *call) describeAccount(k *control.Key) account {
 }
 
 // accountOf finds an access key that acts as a user.
-func (c *call) accountOf(id string) (*control.Key, error) {
+func (c *call) accountOf(id string) (*catalog.Key, error) {
 	k := c.view.Key(id)
 	if k == nil || k.Parent == "" {
 		return nil, fault.New(fault.NotFound, "no access key %q acts as a user", id)
@@ -177,7 +177,7 @@ func listAccounts(c *call) (any, error) {
 		user = c.who.ID
 	}
 	if c.view.Key(user) == nil {
-		return nil, control.NoSuchKey(user)
+		return nil, catalog.NoSuchKey(user)
 	}
 	return map[string][]account{"accounts": c.accountsOf(user)}, nil
 }
@@ -200,7 +200,7 @@ func listAccountsOfAll(c *call) (any, error) {
 	all := map[string]keys{}
 	for _, user := range users {
 		if c.view.Key(user) == nil {
-			return nil, control.NoSuchKey(user)
+			return nil, catalog.NoSuchKey(user)
 		}
 		var has keys
 		if kind := c.arg("listType"); kind != "users-only" && kind != "sts-only" {

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -27,10 +27,10 @@ var (
 		about error
 		code
 	}{
-		{control.ErrNoSuchKey, code{http.StatusNotFound, "XMinioAdminNoSuchUser"}},
-		{control.ErrNoSuchGroup, code{http.StatusNotFound, "XMinioAdminNoSuchGroup"}},
-		{control.ErrNoSuchPolicy, code{http.StatusNotFound, "XMinioAdminNoSuchPolicy"}},
-		{control.ErrNoSuchBucket, code{http.StatusNotFound, "NoSuchBucket"}},
+		{catalog.ErrNoSuchKey, code{http.StatusNotFound, "XMinioAdminNoSuchUser"}},
+		{catalog.ErrNoSuchGroup, code{http.StatusNotFound, "XMinioAdminNoSuchGroup"}},
+		{catalog.ErrNoSuchPolicy, code{http.StatusNotFound, "XMinioAdminNoSuchPolicy"}},
+		{catalog.ErrNoSuchBucket, code{http.StatusNotFound, "NoSuchBucket"}},
 	}
 	general = map[fault.Kind]code{
 		fault.NotFound:       {http.StatusNotFound, "XMinioAdminNoSuchAccessKey"},

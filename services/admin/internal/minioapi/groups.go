@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 func listGroups(c *call) (any, error) {
@@ -17,7 +17,7 @@ func groupInfo(c *call) (any, error) {
 	name := c.arg("group")
 	g := c.view.Group(name)
 	if g == nil {
-		return nil, control.NoSuchGroup(name)
+		return nil, catalog.NoSuchGroup(name)
 	}
 	return struct {
 		Name      string    `json:"name"`
@@ -43,7 +43,7 @@ func updateGroup(c *call) (any, error) {
 		_, err = c.Ops.DeleteGroup(c.ctx, in.Group)
 		return nil, err
 	}
-	_, err = c.Ops.UpdateGroup(c.ctx, in.Group, !in.IsRemove, func(g *control.Group) error {
+	_, err = c.Ops.UpdateGroup(c.ctx, in.Group, !in.IsRemove, func(g *catalog.Group) error {
 		if in.IsRemove {
 			g.Members = slices.DeleteFunc(g.Members, func(m string) bool { return slices.Contains(in.Members, m) })
 			return nil
@@ -64,7 +64,7 @@ func setGroupStatus(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = c.Ops.UpdateGroup(c.ctx, c.arg("group"), false, func(g *control.Group) error {
+	_, err = c.Ops.UpdateGroup(c.ctx, c.arg("group"), false, func(g *catalog.Group) error {
 		g.Disabled = !use
 		return nil
 	})

@@ -10,6 +10,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -26,7 +27,7 @@ type call struct {
 	in   adminapi.ManagementCall
 	view *control.View
 	// who called.
-	who *control.Key
+	who *catalog.Key
 }
 
 // operation answers a call with what becomes JSON; nil for nothing.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -18,7 +18,7 @@ import (
 const administrating = `{"Effect":"Allow","Action":["admin:*"]}`
 
 // text is a policy as MinIO's clients see it.
-func text(name string, p *control.NamedPolicy) json.RawMessage {
+func text(name string, p *catalog.NamedPolicy) json.RawMessage {
 	if name != ops.ConsoleAdmin {
 		return p.Text
 	}
@@ -49,10 +49,10 @@ func listPolicies(c *call) (any, error) {
 	return all, nil
 }
 
-func (c *call) policy(name string) (*control.NamedPolicy, error) {
+func (c *call) policy(name string) (*catalog.NamedPolicy, error) {
 	p := c.Ops.NamedPolicies()[name]
 	if p == nil {
-		return nil, fault.Wrap(fault.NotFound, control.ErrNoSuchPolicy, "%q", name)
+		return nil, fault.Wrap(fault.NotFound, catalog.ErrNoSuchPolicy, "%q", name)
 	}
 	return p, nil
 }
@@ -90,7 +90,7 @@ func (c *call) setPolicies(name string, group bool, change func([]string) []stri
 		_, err = c.Ops.AttachTo(c.ctx, name, known)
 		return err
 	}
-	_, err = c.Ops.UpdateGroup(c.ctx, name, false, func(g *control.Group) error {
+	_, err = c.Ops.UpdateGroup(c.ctx, name, false, func(g *catalog.Group) error {
 		g.Policies = known(g.Policies)
 		return nil
 	})

@@ -3,7 +3,7 @@ package minioapi
 import (
 	"cmp"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -17,11 +17,11 @@ type quota struct {
 	Type     string `json:"quotatype,omitempty"`
 }
 
-func (c *call) bucket() (*control.Bucket, error) {
+func (c *call) bucket() (*catalog.Bucket, error) {
 	name := c.arg("bucket")
 	b := c.view.Resolve(c.who, name)
 	if b == nil {
-		return nil, control.NoSuchBucket(name)
+		return nil, catalog.NoSuchBucket(name)
 	}
 	return b, nil
 }

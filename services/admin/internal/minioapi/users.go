@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // user is how MinIO describes one. The secret is told to nobody.
@@ -18,11 +18,11 @@ type user struct {
 
 // isUser reports whether a key stands for a user: not for the owner, as MinIO leaves out its
 // root user, nor for a key that acts as a user.
-func isUser(k *control.Key) bool {
+func isUser(k *catalog.Key) bool {
 	return k != nil && k.Parent == "" && (k.Account == nil || !k.Account.Owner)
 }
 
-func (c *call) describeUser(k *control.Key, groups []string) user {
+func (c *call) describeUser(k *catalog.Key, groups []string) user {
 	u := user{Status: inUse(!k.Expired(c.Ops.Now())), MemberOf: groups, UpdatedAt: k.Created}
 	if k.Account != nil {
 		u.PolicyName = strings.Join(k.Account.Policies, ",")
@@ -54,7 +54,7 @@ func userInfo(c *call) (any, error) {
 	id := c.arg("accessKey")
 	k := c.view.Key(id)
 	if !isUser(k) {
-		return nil, control.NoSuchKey(id)
+		return nil, catalog.NoSuchKey(id)
 	}
 	return c.describeUser(k, c.view.GroupsOf(id)), nil
 }

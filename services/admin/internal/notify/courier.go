@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/outbox"
@@ -55,7 +55,7 @@ func (c *courier) wanted() bool {
 		return slices.Contains(c.s.o.Audit, c.Target)
 	}
 	b := c.s.o.View().Bucket(c.Bucket)
-	return b != nil && b.State == control.BucketActive && targets(b)[c.Target]
+	return b != nil && b.State == catalog.BucketActive && targets(b)[c.Target]
 }
 
 func (c *courier) run(ctx context.Context) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -108,7 +109,7 @@ func (s *Sender) wanted() map[Route]bool {
 }
 
 // targets are those that are to hear of changes in a bucket.
-func targets(b *control.Bucket) map[setting.Target]bool {
+func targets(b *catalog.Bucket) map[setting.Target]bool {
 	if len(b.Notifications) == 0 {
 		return nil
 	}
@@ -122,7 +123,7 @@ func targets(b *control.Bucket) map[setting.Target]bool {
 }
 
 // Targets are those that are to hear of changes in a bucket, in the order of their names.
-func Targets(b *control.Bucket) []setting.Target {
+func Targets(b *catalog.Bucket) []setting.Target {
 	return slices.SortedFunc(maps.Keys(targets(b)), func(a, b setting.Target) int { return cmp.Compare(a.String(), b.String()) })
 }
 

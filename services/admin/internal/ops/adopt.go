@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -71,7 +72,7 @@ func (o *Ops) adoptSettings(ctx context.Context, k adminapi.KeptRecord, saved js
 			continue
 		}
 		// Targets of events may be set up later.
-		_, err = o.set(ctx, want.ID, []setting.Change{change}, func(*control.Bucket) error { return nil })
+		_, err = o.set(ctx, want.ID, []setting.Change{change}, func(*catalog.Bucket) error { return nil })
 		if fault.Is(err, fault.Invalid) || fault.Is(err, fault.NotImplemented) {
 			left.Fields, left.Why = append(left.Fields, name), err.Error()
 			continue

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -19,9 +20,9 @@ type BootstrapInput struct {
 	// PartitionBits defaults to layout.DefaultBits.
 	PartitionBits uint8
 	// Consistency of a new cluster; empty means consistent.
-	Consistency control.Consistency
+	Consistency catalog.Consistency
 	// Roles of the nodes there are. None leaves the layout to the operator.
-	Roles []control.Role
+	Roles []catalog.Role
 	// AccessKey and SecretKey of the first key. Both empty: one is generated
 	// if there never was a key, unless LeaveKeys is set.
 	AccessKey, SecretKey string
@@ -31,7 +32,7 @@ type BootstrapInput struct {
 	// Keep, unless nil, is told of a generated key before it is made: a secret
 	// that nobody kept when the process died could not be had again by looking
 	// where it should be. If it fails no key is made.
-	Keep func(control.Key) error
+	Keep func(catalog.Key) error
 	// Kept is the id of the key that an earlier start made; may be empty.
 	Kept string
 	// Bucket to create, with all rights for Bootstrapped.Key; may be empty. Without
@@ -41,10 +42,10 @@ type BootstrapInput struct {
 
 // Bootstrapped says what there is after Bootstrap, and what it made.
 type Bootstrapped struct {
-	Cluster control.Cluster
+	Cluster catalog.Cluster
 	// Key is the key named in the input, the generated one, or the one that was
 	// kept, if it is still there; nil when there are others only.
-	Key *control.Key
+	Key *catalog.Key
 	// MadeCluster, MadeLayout, MadeKey and MadeBucket tell what was not there.
 	MadeCluster, MadeLayout, MadeKey, MadeBucket bool
 	// KeyDeleted and BucketDeleted tell what was asked for and not made, because
@@ -87,14 +88,14 @@ func (o *Ops) bootCluster(ctx context.Context, v *control.View, in BootstrapInpu
 	out.MadeCluster = v.Cluster.ID == ""
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // never fails on the platforms Go supports
-	c := control.Cluster{
+	c := catalog.Cluster{
 		ID: hex.EncodeToString(id), Region: in.Region, ReplicationFactor: in.ReplicationFactor,
 		PartitionBits: in.PartitionBits, Created: o.now().UTC(), Consistency: in.Consistency,
 	}
 	if c.PartitionBits == 0 {
 		c.PartitionBits = layout.DefaultBits
 	}
-	var rev control.Revision
+	var rev catalog.Revision
 	if out.Cluster, rev, err = o.store.CreateCluster(ctx, c); err != nil {
 		return err
 	}
@@ -106,15 +107,15 @@ func (o *Ops) bootLayout(ctx context.Context, in BootstrapInput, out *Bootstrapp
 	if err != nil || current != nil || len(in.Roles) == 0 {
 		return err
 	}
-	var changes control.StagedLayout
+	var changes catalog.StagedLayout
 	for _, r := range in.Roles {
-		c := control.RoleChange{Node: r.Node, Role: &r}
-		if err := o.completeRole(&control.Layout{}, &c); err != nil {
+		c := catalog.RoleChange{Node: r.Node, Role: &r}
+		if err := o.completeRole(&catalog.Layout{}, &c); err != nil {
 			return err
 		}
 		changes.Changes = append(changes.Changes, c)
 	}
-	p, err := o.place(&control.Layout{}, &changes)
+	p, err := o.place(&catalog.Layout{}, &changes)
 	if err != nil {
 		return err
 	}
@@ -131,7 +132,7 @@ func (o *Ops) bootLayout(ctx context.Context, in BootstrapInput, out *Bootstrapp
 }
 
 func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, out *Bootstrapped) (err error) {
-	k := control.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: cmp.Or(in.KeyName, "default"), AllowCreateBucket: true, Created: o.now().UTC()}
+	k := catalog.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: cmp.Or(in.KeyName, "default"), AllowCreateBucket: true, Created: o.now().UTC()}
 	switch {
 	case (in.AccessKey == "") != (in.SecretKey == ""):
 		return fault.New(fault.Invalid, "a default access key needs its secret key, and the other way round")
@@ -139,7 +140,7 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 		out.Key = v.Key(in.Kept)
 		return nil
 	case in.AccessKey == "":
-		k.ID, k.Secret = control.NewKeyID(), control.NewSecret()
+		k.ID, k.Secret = catalog.NewKeyID(), catalog.NewSecret()
 		if in.Keep != nil {
 			if err := in.Keep(k); err != nil {
 				return err
@@ -153,7 +154,7 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 		return err
 	}
 	out.Key, _, err = o.store.ImportKey(ctx, v, k)
-	if out.MadeKey = err == nil; err == nil || !errors.Is(err, control.ErrKeyExists) && !fault.Is(err, fault.AlreadyExists) {
+	if out.MadeKey = err == nil; err == nil || !errors.Is(err, catalog.ErrKeyExists) && !fault.Is(err, fault.AlreadyExists) {
 		return err
 	}
 	if out.Key, err = o.store.Key(ctx, in.AccessKey); err != nil {
@@ -166,7 +167,7 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 		o.log.WarnContext(ctx, "the configured secret of the default access key is not its newest: the key was renewed since", "key", in.AccessKey)
 	} else if out.Key.Secret != in.SecretKey {
 		o.log.WarnContext(ctx, "the default access key has the secret that is configured now, and its old one has ended", "key", in.AccessKey)
-		out.Key, _, err = o.store.UpdateKey(ctx, in.AccessKey, func(k *control.Key) error {
+		out.Key, _, err = o.store.UpdateKey(ctx, in.AccessKey, func(k *catalog.Key) error {
 			k.Secret = in.SecretKey
 			return nil
 		})
@@ -185,12 +186,12 @@ func (o *Ops) bootBucket(ctx context.Context, in BootstrapInput, out *Bootstrapp
 	if err := o.nameFits(ctx, "", in.Bucket); err != nil {
 		return err
 	}
-	rights := map[string]control.Permission{}
+	rights := map[string]catalog.Permission{}
 	if out.Key != nil {
-		rights[out.Key.ID] = control.AllPermissions
+		rights[out.Key.ID] = catalog.AllPermissions
 	}
 	_, _, err = o.store.CreateBucket(ctx, control.NewBucket{Name: in.Bucket, Keys: rights, Settings: o.settings()})
-	if errors.Is(err, control.ErrNameTaken) {
+	if errors.Is(err, catalog.ErrNameTaken) {
 		return nil
 	}
 	out.MadeBucket = err == nil

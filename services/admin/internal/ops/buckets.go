@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -19,7 +20,7 @@ var ErrNoSuchObject = errors.New("no such object")
 // LocalAlias is a name for a key's own use, with rights for that key.
 type LocalAlias struct {
 	KeyID, Name string
-	Allow       control.Permission
+	Allow       catalog.Permission
 }
 
 // settings are those with which a bucket begins that is not made over S3.
@@ -31,7 +32,7 @@ func (o *Ops) settings() (s setting.Settings) {
 }
 
 // CreateBucket makes a bucket with a global name, a local one, both or none.
-func (o *Ops) CreateBucket(ctx context.Context, name string, local *LocalAlias) (*control.Bucket, Receipt, error) {
+func (o *Ops) CreateBucket(ctx context.Context, name string, local *LocalAlias) (*catalog.Bucket, Receipt, error) {
 	in := control.NewBucket{Name: name, Settings: o.settings()}
 	if name != "" {
 		if err := o.nameFits(ctx, "", name); err != nil {
@@ -42,8 +43,8 @@ func (o *Ops) CreateBucket(ctx context.Context, name string, local *LocalAlias) 
 		if err := o.localNameFree(ctx, *local); err != nil {
 			return nil, Receipt{}, err
 		}
-		if local.Allow != (control.Permission{}) {
-			in.Keys = map[string]control.Permission{local.KeyID: local.Allow}
+		if local.Allow != (catalog.Permission{}) {
+			in.Keys = map[string]catalog.Permission{local.KeyID: local.Allow}
 		}
 	}
 	in.Keys = o.ownedToo(in.Keys)
@@ -56,12 +57,12 @@ func (o *Ops) CreateBucket(ctx context.Context, name string, local *LocalAlias) 
 }
 
 // ownedToo gives whoever owns the store all rights on a new bucket.
-func (o *Ops) ownedToo(keys map[string]control.Permission) map[string]control.Permission {
+func (o *Ops) ownedToo(keys map[string]catalog.Permission) map[string]catalog.Permission {
 	for _, id := range o.View().Owners() {
 		if keys == nil {
-			keys = map[string]control.Permission{}
+			keys = map[string]catalog.Permission{}
 		}
-		keys[id] = control.AllPermissions
+		keys[id] = catalog.AllPermissions
 	}
 	return keys
 }
@@ -73,10 +74,10 @@ func (o *Ops) nameFits(ctx context.Context, keyID, name string) error {
 	if err != nil {
 		return err
 	}
-	var k *control.Key
+	var k *catalog.Key
 	if keyID != "" {
 		if k = v.Key(keyID); k == nil {
-			return control.NoSuchKey(keyID)
+			return catalog.NoSuchKey(keyID)
 		}
 	}
 	return v.NewBucketName(k, name)
@@ -97,7 +98,7 @@ func (o *Ops) localNameFree(ctx context.Context, l LocalAlias) error {
 		return nil
 	}
 	if _, _, err := o.store.Bucket(ctx, id); err == nil {
-		return fault.Wrap(fault.AlreadyExists, control.ErrNameTaken, "%q", l.Name)
+		return fault.Wrap(fault.AlreadyExists, catalog.ErrNameTaken, "%q", l.Name)
 	} else if !fault.Is(err, fault.NotFound) {
 		return err
 	}
@@ -105,7 +106,7 @@ func (o *Ops) localNameFree(ctx context.Context, l LocalAlias) error {
 }
 
 // Allow gives a key rights on a bucket.
-func (o *Ops) Allow(ctx context.Context, id object.BucketID, keyID string, p control.Permission) (Receipt, error) {
+func (o *Ops) Allow(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (Receipt, error) {
 	if k := o.View().Key(keyID); k != nil && k.Parent != "" {
 		return Receipt{}, fault.New(fault.Invalid, "the key %s acts as %s: allow %s", keyID, k.Parent, k.Parent)
 	}
@@ -114,7 +115,7 @@ func (o *Ops) Allow(ctx context.Context, id object.BucketID, keyID string, p con
 }
 
 // Deny takes rights on a bucket from a key.
-func (o *Ops) Deny(ctx context.Context, id object.BucketID, keyID string, p control.Permission) (Receipt, error) {
+func (o *Ops) Deny(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (Receipt, error) {
 	rev, err := o.store.Deny(ctx, id, keyID, p)
 	return o.done(ctx, rev, err)
 }
@@ -141,7 +142,7 @@ func (o *Ops) RemoveAlias(ctx context.Context, id object.BucketID, keyID, name s
 		return Receipt{}, err
 	}
 	if v.Bucket(id) == nil {
-		return Receipt{}, control.NoSuchBucket(id.Long())
+		return Receipt{}, catalog.NoSuchBucket(id.Long())
 	}
 	if global, local := v.GlobalAliases(id), v.LocalAliases(id); len(global)+len(local) == 1 &&
 		(keyID == "" && slices.Contains(global, name) || keyID != "" && slices.Contains(local, control.LocalAlias{KeyID: keyID, Name: name})) {
@@ -179,7 +180,7 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (Receipt, er
 		return Receipt{}, err
 	}
 	err = o.shutOutAndLook(ctx, id, mark.Revision)
-	var rev control.Revision
+	var rev catalog.Revision
 	if err == nil {
 		o.abortUploads(ctx, id)
 		rev, err = o.store.Condemn(ctx, id, mark, o.now())
@@ -211,7 +212,7 @@ func (o *Ops) abortUploads(ctx context.Context, id object.BucketID) {
 
 const notConfirmed = "not every process confirmed that the bucket takes no more writes; nothing was deleted"
 
-func (o *Ops) shutOutAndLook(ctx context.Context, id object.BucketID, mark control.Revision) error {
+func (o *Ops) shutOutAndLook(ctx context.Context, id object.BucketID, mark catalog.Revision) error {
 	wait, cancel := context.WithTimeout(ctx, shutOutTimeout)
 	defer cancel()
 	if err := o.fleet.Barrier(wait, mark, true); err != nil {
@@ -299,14 +300,14 @@ func (o *Ops) Set(ctx context.Context, id object.BucketID, settings []setting.Ch
 	if err := o.reached(ctx, settings); err != nil {
 		return Receipt{}, err
 	}
-	return o.set(ctx, id, settings, func(*control.Bucket) error { return nil })
+	return o.set(ctx, id, settings, func(*catalog.Bucket) error { return nil })
 }
 
-func (o *Ops) set(ctx context.Context, id object.BucketID, settings []setting.Change, may func(*control.Bucket) error) (Receipt, error) {
+func (o *Ops) set(ctx context.Context, id object.BucketID, settings []setting.Change, may func(*catalog.Bucket) error) (Receipt, error) {
 	if err := o.heeded(ctx, settings); err != nil {
 		return Receipt{}, err
 	}
-	change := func(b *control.Bucket) error {
+	change := func(b *catalog.Bucket) error {
 		if err := may(b); err != nil {
 			return err
 		}
@@ -315,7 +316,7 @@ func (o *Ops) set(ctx context.Context, id object.BucketID, settings []setting.Ch
 	if err := o.guard(ctx, id, change); err != nil {
 		return Receipt{}, err
 	}
-	_, receipt, err := o.updateRoutes(ctx, id, func(b *control.Bucket) error {
+	_, receipt, err := o.updateRoutes(ctx, id, func(b *catalog.Bucket) error {
 		if err := change(b); err != nil {
 			return err
 		}
@@ -330,7 +331,7 @@ func (o *Ops) set(ctx context.Context, id object.BucketID, settings []setting.Ch
 // guard prepares a bucket for a change that gives it versions. Gateways write objects of
 // other buckets without a look at what is there: first that has to have ended everywhere,
 // or such a write would replace all versions of an object.
-func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*control.Bucket) error) error {
+func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*catalog.Bucket) error) error {
 	b, rev, err := o.store.Bucket(ctx, id)
 	if err != nil {
 		return err
@@ -340,7 +341,7 @@ func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*contro
 		return err
 	}
 	if !b.Guarded {
-		_, rev, err = o.store.UpdateBucket(ctx, id, func(b *control.Bucket) error {
+		_, rev, err = o.store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 			b.Guarded = true
 			return nil
 		})

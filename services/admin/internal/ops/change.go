@@ -6,7 +6,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -57,7 +57,7 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r Rece
 		return out, r, err
 	}
 	up := o.up()
-	for _, s := range control.StorageServices {
+	for _, s := range catalog.StorageServices {
 		if !l.Ring(s).Joint() {
 			continue
 		}
@@ -74,7 +74,7 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r Rece
 			}
 		}
 	}
-	_, rev, err := o.store.SkipNodes(ctx, version, out.Nodes, func(l *control.Layout) error {
+	_, rev, err := o.store.SkipNodes(ctx, version, out.Nodes, func(l *catalog.Layout) error {
 		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip),
 			"skipping these nodes is not safe: bring them back, or abort the change")
 	})
@@ -94,7 +94,7 @@ func (o *Ops) up() map[object.NodeID]bool {
 }
 
 // SetConsistency changes what reads and writes wait for.
-func (o *Ops) SetConsistency(ctx context.Context, mode control.Consistency) (Receipt, error) {
+func (o *Ops) SetConsistency(ctx context.Context, mode catalog.Consistency) (Receipt, error) {
 	rev, err := o.store.SetConsistency(ctx, mode)
 	return o.done(ctx, rev, err)
 }

@@ -9,7 +9,7 @@ import (
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -89,7 +89,7 @@ func (o *Ops) RestoreRows(ctx context.Context, rows []NamedRow, overwrite bool) 
 	v := o.View()
 	for _, r := range rows {
 		if v.Bucket(r.Name.Bucket) == nil {
-			return nil, control.NoSuchBucket(r.Name.Bucket.String())
+			return nil, catalog.NoSuchBucket(r.Name.Bucket.String())
 		}
 		if err := readable(r); err != nil {
 			return nil, fault.Wrap(fault.Invalid, err, "row of %q", r.Name.Key)

@@ -3,7 +3,7 @@ package ops
 import (
 	"context"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -29,7 +29,7 @@ func (o *Ops) BindFolders(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		_, rev, err := o.store.UpdateKey(ctx, k.ID, func(now *control.Key) error {
+		_, rev, err := o.store.UpdateKey(ctx, k.ID, func(now *catalog.Key) error {
 			if now.Policy != nil && now.Policy.String() == k.Policy.String() {
 				now.Policy = bound
 			}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -27,7 +28,7 @@ func TestBindFolders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k, _, err := b.store.CreateKey(t.Context(), control.Key{Policy: d})
+		k, _, err := b.store.CreateKey(t.Context(), catalog.Key{Policy: d})
 		if err != nil {
 			t.Fatal(err)
 		}

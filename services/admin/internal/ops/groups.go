@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // UpdateGroup changes a group, and what its members may. With create set it makes one that is
 // missing. Errors: NotFound, also for members that there are not.
-func (o *Ops) UpdateGroup(ctx context.Context, name string, create bool, change func(*control.Group) error) (Receipt, error) {
+func (o *Ops) UpdateGroup(ctx context.Context, name string, create bool, change func(*catalog.Group) error) (Receipt, error) {
 	if err := o.Require(ctx, feature.Policies, "A group"); err != nil {
 		return Receipt{}, err
 	}
@@ -20,7 +20,7 @@ func (o *Ops) UpdateGroup(ctx context.Context, name string, create bool, change 
 		return Receipt{}, err
 	}
 	var touched []string
-	rev, err := o.store.UpdateGroup(ctx, name, create, func(g *control.Group) error {
+	rev, err := o.store.UpdateGroup(ctx, name, create, func(g *catalog.Group) error {
 		before := slices.Clone(g.Members)
 		if err := change(g); err != nil {
 			return err
@@ -33,7 +33,7 @@ func (o *Ops) UpdateGroup(ctx context.Context, name string, create bool, change 
 			}
 			k := v.Key(id)
 			if k == nil {
-				return control.NoSuchKey(id)
+				return catalog.NoSuchKey(id)
 			}
 			if err := mayBeUser(k); err != nil {
 				return err

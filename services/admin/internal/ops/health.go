@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -145,7 +145,7 @@ func (h *Health) warn(n Node) {
 }
 
 // explain finds the reasons for a state that is not healthy.
-func (h *Health) explain(l *control.Layout, up map[object.NodeID]bool) {
+func (h *Health) explain(l *catalog.Layout, up map[object.NodeID]bool) {
 	if l == nil {
 		h.Reasons = append(h.Reasons, "no layout was applied yet")
 		return
@@ -156,7 +156,7 @@ func (h *Health) explain(l *control.Layout, up map[object.NodeID]bool) {
 	if n := h.PartitionsReadable - h.PartitionsQuorum; n > 0 {
 		h.Reasons = append(h.Reasons, fmt.Sprintf("%d of %d partitions can be read, but take no writes", n, h.Partitions))
 	}
-	for _, s := range control.StorageServices {
+	for _, s := range catalog.StorageServices {
 		ring := l.Ring(s)
 		for _, n := range ring.Nodes {
 			if up[n] {
@@ -197,7 +197,7 @@ func (o *Ops) wrong() (reasons []string) {
 
 // unmounted says which storage node may have begun anew in the folder of one that is
 // down: where its disk is not mounted there is an empty folder.
-func (o *Ops) unmounted(l *control.Layout) (reasons []string) {
+func (o *Ops) unmounted(l *catalog.Layout) (reasons []string) {
 	if l == nil {
 		return nil
 	}
@@ -225,7 +225,7 @@ func (o *Ops) unmounted(l *control.Layout) (reasons []string) {
 }
 
 // failures words what nodes say of their disks.
-func failures(l *control.Layout, failing map[object.NodeID]string) (reasons []string) {
+func failures(l *catalog.Layout, failing map[object.NodeID]string) (reasons []string) {
 	if l == nil {
 		return nil
 	}

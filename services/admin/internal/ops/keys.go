@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -23,7 +23,7 @@ type KeyChange struct {
 	Policy **policy.Document
 }
 
-func (c KeyChange) apply(k *control.Key) error {
+func (c KeyChange) apply(k *catalog.Key) error {
 	if c.NeverExpires && c.Expiration != nil {
 		return fault.New(fault.Invalid, "a key either expires or never expires")
 	}
@@ -42,7 +42,7 @@ func (c KeyChange) apply(k *control.Key) error {
 	if c.Policy != nil {
 		k.Policy = *c.Policy
 		if k.Account != nil { // it takes the place of those that were attached
-			k.ChangeAccount(func(a *control.Account) { a.Policies, a.Joined, a.Administrator = nil, false, false })
+			k.ChangeAccount(func(a *catalog.Account) { a.Policies, a.Joined, a.Administrator = nil, false, false })
 		}
 	}
 	return nil
@@ -57,8 +57,8 @@ func (o *Ops) mayHavePolicies(c KeyChange) error {
 }
 
 // CreateKey makes a key with a generated id and secret.
-func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*control.Key, Receipt, error) {
-	k := control.Key{Created: o.now().UTC()}
+func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*catalog.Key, Receipt, error) {
+	k := catalog.Key{Created: o.now().UTC()}
 	if err := errors.Join(o.mayHavePolicies(c), c.apply(&k)); err != nil {
 		return nil, Receipt{}, err
 	}
@@ -72,11 +72,11 @@ func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*control.Key, Receipt
 
 // ImportKey makes a key with an id and secret from elsewhere. With unlessDeleted a
 // key that was deleted counts as there, for who asks out of habit.
-func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDeleted bool) (*control.Key, Receipt, error) {
+func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDeleted bool) (*catalog.Key, Receipt, error) {
 	if unlessDeleted {
 		gone, err := o.store.WasKey(ctx, id)
 		if err == nil && gone {
-			err = fault.Wrap(fault.AlreadyExists, control.ErrKeyExists, "%s was deleted", id)
+			err = fault.Wrap(fault.AlreadyExists, catalog.ErrKeyExists, "%s was deleted", id)
 		}
 		if err != nil {
 			return nil, Receipt{}, err
@@ -89,7 +89,7 @@ func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDele
 	if err := v.NewKeyName(id, name); err != nil {
 		return nil, Receipt{}, err
 	}
-	made, rev, err := o.store.ImportKey(ctx, v, control.Key{ID: id, Secret: secret, Name: name, Created: o.now().UTC()})
+	made, rev, err := o.store.ImportKey(ctx, v, catalog.Key{ID: id, Secret: secret, Name: name, Created: o.now().UTC()})
 	if err == nil && unlessDeleted {
 		err = o.store.NoteDefaults(ctx, id, "")
 	}

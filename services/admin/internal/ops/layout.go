@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -14,8 +14,8 @@ import (
 
 // The services that keep data, hence have roles.
 const (
-	ServiceMeta   = control.ServiceMeta
-	ServiceBlocks = control.ServiceBlocks
+	ServiceMeta   = catalog.ServiceMeta
+	ServiceBlocks = catalog.ServiceBlocks
 )
 
 // maxRoles bounds a layout.
@@ -23,7 +23,7 @@ const maxRoles = 4096
 
 // LayoutPlan is a layout with what it means for people.
 type LayoutPlan struct {
-	Layout control.Layout
+	Layout catalog.Layout
 	// Moves and Space say what it does to the present one, Message the same
 	// line by line.
 	Moves   []Move
@@ -67,9 +67,9 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (Rece
 		return Receipt{}, err
 	}
 	if current == nil {
-		current = &control.Layout{}
+		current = &catalog.Layout{}
 	}
-	var staged control.StagedLayout
+	var staged catalog.StagedLayout
 	for _, r := range roles {
 		if err := o.stage(current, &staged, r); err != nil {
 			return Receipt{}, err
@@ -88,7 +88,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (Rece
 	if err := o.mayDiffer(ctx, staged.Changes, p.MetaCopies); err != nil {
 		return Receipt{}, err
 	}
-	rev, err := o.store.StageLayout(ctx, func(s *control.StagedLayout) error {
+	rev, err := o.store.StageLayout(ctx, func(s *catalog.StagedLayout) error {
 		for _, r := range roles {
 			unstage(s, r.ID)
 		}
@@ -113,23 +113,23 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (Rece
 }
 
 // unstage forgets what is staged for a node.
-func unstage(s *control.StagedLayout, id string) {
-	s.Changes = slices.DeleteFunc(s.Changes, func(c control.RoleChange) bool { return c.Node.Long() == id })
-	s.Bystanders = slices.DeleteFunc(s.Bystanders, func(b control.Bystander) bool { return b.ID == id })
+func unstage(s *catalog.StagedLayout, id string) {
+	s.Changes = slices.DeleteFunc(s.Changes, func(c catalog.RoleChange) bool { return c.Node.Long() == id })
+	s.Bystanders = slices.DeleteFunc(s.Bystanders, func(b catalog.Bystander) bool { return b.ID == id })
 }
 
 // stage adds to s what r changes of a layout.
-func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) error {
+func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) error {
 	unstage(s, r.ID)
 	node, err := object.ParseNodeID(r.ID)
-	at := slices.IndexFunc(l.Roles, func(x control.Role) bool { return err == nil && x.Node == node })
-	beside := slices.IndexFunc(l.Bystanders, func(b control.Bystander) bool { return b.ID == r.ID })
+	at := slices.IndexFunc(l.Roles, func(x catalog.Role) bool { return err == nil && x.Node == node })
+	beside := slices.IndexFunc(l.Bystanders, func(b catalog.Bystander) bool { return b.ID == r.ID })
 	switch {
 	case r.Remove && at >= 0:
-		s.Changes = append(s.Changes, control.RoleChange{Node: node})
+		s.Changes = append(s.Changes, catalog.RoleChange{Node: node})
 		return nil
 	case r.Remove && (beside >= 0 || err == nil && o.serviceOf(l, node) != ""):
-		s.Bystanders = append(s.Bystanders, control.Bystander{ID: r.ID, Removed: true})
+		s.Bystanders = append(s.Bystanders, catalog.Bystander{ID: r.ID, Removed: true})
 		return nil
 	case r.Remove:
 		return nil
@@ -143,7 +143,7 @@ func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) er
 		service = cmp.Or(r.Service, o.serviceOf(l, node))
 	}
 	if r.CapacityBytes != nil && service != "" {
-		c := control.RoleChange{Node: node, Role: &control.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags}}
+		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags}}
 		c.Role.Witness = at >= 0 && l.Roles[at].Witness
 		if r.Witness != nil {
 			c.Role.Witness = *r.Witness
@@ -159,7 +159,7 @@ func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) er
 	if r.Witness != nil && *r.Witness {
 		return fault.New(fault.Invalid, "a witness is a block node that runs and has a capacity, and node %s is not", r.ID)
 	}
-	b := control.Bystander{ID: r.ID, Zone: r.Zone, Tags: r.Tags}
+	b := catalog.Bystander{ID: r.ID, Zone: r.Zone, Tags: r.Tags}
 	if r.CapacityBytes != nil {
 		b.CapacityBytes = *r.CapacityBytes
 	}
@@ -169,13 +169,13 @@ func (o *Ops) stage(l *control.Layout, s *control.StagedLayout, r StagedRole) er
 	return nil
 }
 
-func sameRole(a, b control.Role) bool {
+func sameRole(a, b catalog.Role) bool {
 	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && a.Witness == b.Witness && slices.Equal(a.Tags, b.Tags)
 }
 
 // serviceOf is the service of a node by its role, or by what it says of itself; empty for
 // one that nobody has heard of.
-func (o *Ops) serviceOf(l *control.Layout, node object.NodeID) string {
+func (o *Ops) serviceOf(l *catalog.Layout, node object.NodeID) string {
 	for _, r := range l.Roles {
 		if r.Node == node {
 			return r.Service
@@ -190,7 +190,7 @@ func (o *Ops) serviceOf(l *control.Layout, node object.NodeID) string {
 }
 
 // morePartitions returns the bits to stage for so many partitions: 0 if there are as many.
-func (o *Ops) morePartitions(ctx context.Context, current *control.Layout, partitions int) (uint8, error) {
+func (o *Ops) morePartitions(ctx context.Context, current *catalog.Layout, partitions int) (uint8, error) {
 	now := o.View().Cluster.PartitionBits
 	if current != nil && current.Meta.Epoch > 0 {
 		now = min(current.Meta.Bits, current.Blocks.Bits)
@@ -218,7 +218,7 @@ func (o *Ops) otherCopies(ctx context.Context, copies int) error {
 }
 
 // spans refuses copies in more zones than there are copies.
-func (o *Ops) spans(current *control.Layout, s *control.StagedLayout) error {
+func (o *Ops) spans(current *catalog.Layout, s *catalog.StagedLayout) error {
 	zones, copies := current.ZoneRedundancy, o.copies(current, s, ServiceBlocks)
 	if s.ZoneRedundancy != nil {
 		zones = *s.ZoneRedundancy
@@ -229,7 +229,7 @@ func (o *Ops) spans(current *control.Layout, s *control.StagedLayout) error {
 	return fault.New(fault.Invalid, "copies cannot be in %d zones: the cluster keeps %d of everything. Say in how many zones they are to be, or as many as possible (maximum)", zones, copies)
 }
 
-func (o *Ops) completeRole(current *control.Layout, c *control.RoleChange) error {
+func (o *Ops) completeRole(current *catalog.Layout, c *catalog.RoleChange) error {
 	if c.Role == nil {
 		return nil
 	}
@@ -287,7 +287,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, Receipt, e
 
 // note keeps the history. A failure costs people a line, hence only a warning;
 // whoever notes next makes up for it.
-func (o *Ops) note(ctx context.Context, l *control.Layout) {
+func (o *Ops) note(ctx context.Context, l *catalog.Layout) {
 	if _, err := o.store.NoteLayout(ctx, l, o.now()); err != nil {
 		o.log.WarnContext(ctx, "the layout is missing in the history", "version", l.Version, "error", err)
 	}
@@ -295,13 +295,13 @@ func (o *Ops) note(ctx context.Context, l *control.Layout) {
 
 // plan computes the layout after the present one, with the revisions it was
 // computed from.
-func (o *Ops) plan(ctx context.Context, bandwidth int64) (p LayoutPlan, expect, staged control.Revision, err error) {
+func (o *Ops) plan(ctx context.Context, bandwidth int64) (p LayoutPlan, expect, staged catalog.Revision, err error) {
 	current, expect, err := o.store.Layout(ctx)
 	if err != nil {
 		return p, 0, 0, err
 	}
 	if current == nil {
-		current = &control.Layout{}
+		current = &catalog.Layout{}
 	}
 	changes, staged, err := o.store.Staged(ctx)
 	if err != nil {
@@ -314,13 +314,13 @@ func (o *Ops) plan(ctx context.Context, bandwidth int64) (p LayoutPlan, expect, 
 }
 
 // place computes the layout that changes make of current.
-func (o *Ops) place(current *control.Layout, changes *control.StagedLayout) (p LayoutPlan, err error) {
+func (o *Ops) place(current *catalog.Layout, changes *catalog.StagedLayout) (p LayoutPlan, err error) {
 	cluster := o.View().Cluster
 	if cluster.ID == "" {
 		return p, fault.New(fault.Unavailable, "the cluster does not exist yet")
 	}
 	if current.Change != nil {
-		_, err := current.Begin(control.Placement{}, o.now()) // says why not
+		_, err := current.Begin(catalog.Placement{}, o.now()) // says why not
 		return p, err
 	}
 	if changes, err = o.arrived(current, changes); err != nil {
@@ -344,7 +344,7 @@ func (o *Ops) place(current *control.Layout, changes *control.StagedLayout) (p L
 	if p.Layout, err = current.Begin(to, o.now()); err != nil {
 		return p, err
 	}
-	for _, s := range control.StorageServices {
+	for _, s := range catalog.StorageServices {
 		p.Space = append(p.Space, space(s, current, &p.Layout))
 		p.Moves = append(p.Moves, o.moves(s, p.Layout.Ring(s))...)
 	}
@@ -354,7 +354,7 @@ func (o *Ops) place(current *control.Layout, changes *control.StagedLayout) (p L
 
 // arrived returns staged changes in which roles that were staged for nodes before anybody
 // had heard of them are like all others. Errors: Invalid, one is not heard of still.
-func (o *Ops) arrived(l *control.Layout, s *control.StagedLayout) (*control.StagedLayout, error) {
+func (o *Ops) arrived(l *catalog.Layout, s *catalog.StagedLayout) (*catalog.StagedLayout, error) {
 	if s == nil {
 		return nil, nil
 	}
@@ -369,7 +369,7 @@ func (o *Ops) arrived(l *control.Layout, s *control.StagedLayout) (*control.Stag
 		if err != nil || o.serviceOf(l, node) == "" {
 			return nil, fault.New(fault.Invalid, "nobody has heard of node %s: start it first, or take its role back", b.ID)
 		}
-		c := control.RoleChange{Node: node, Role: &control.Role{Zone: b.Zone, CapacityBytes: b.CapacityBytes, Tags: b.Tags}}
+		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Zone: b.Zone, CapacityBytes: b.CapacityBytes, Tags: b.Tags}}
 		if err := o.completeRole(l, &c); err != nil {
 			return nil, err
 		}
@@ -379,14 +379,14 @@ func (o *Ops) arrived(l *control.Layout, s *control.StagedLayout) (*control.Stag
 }
 
 // merge applies staged changes to the roles.
-func merge(l *control.Layout, s *control.StagedLayout) control.Placement {
-	p := control.Placement{Roles: slices.Clone(l.Roles), Bystanders: slices.Clone(l.Bystanders), ZoneRedundancy: l.ZoneRedundancy}
+func merge(l *catalog.Layout, s *catalog.StagedLayout) catalog.Placement {
+	p := catalog.Placement{Roles: slices.Clone(l.Roles), Bystanders: slices.Clone(l.Bystanders), ZoneRedundancy: l.ZoneRedundancy}
 	if s == nil {
 		return p
 	}
 	leaves := func(id string) {
-		p.Roles = slices.DeleteFunc(p.Roles, func(r control.Role) bool { return r.Node.Long() == id })
-		p.Bystanders = slices.DeleteFunc(p.Bystanders, func(b control.Bystander) bool { return b.ID == id })
+		p.Roles = slices.DeleteFunc(p.Roles, func(r catalog.Role) bool { return r.Node.Long() == id })
+		p.Bystanders = slices.DeleteFunc(p.Bystanders, func(b catalog.Bystander) bool { return b.ID == id })
 	}
 	for _, c := range s.Changes {
 		leaves(c.Node.Long())
@@ -400,8 +400,8 @@ func merge(l *control.Layout, s *control.StagedLayout) control.Placement {
 			p.Bystanders = append(p.Bystanders, b)
 		}
 	}
-	slices.SortFunc(p.Bystanders, func(a, b control.Bystander) int { return cmp.Compare(a.ID, b.ID) })
-	slices.SortFunc(p.Roles, func(a, b control.Role) int {
+	slices.SortFunc(p.Bystanders, func(a, b catalog.Bystander) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(p.Roles, func(a, b catalog.Role) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), slices.Compare(a.Node[:], b.Node[:]))
 	})
 	if s.ZoneRedundancy != nil {
@@ -412,7 +412,7 @@ func merge(l *control.Layout, s *control.StagedLayout) control.Placement {
 
 // assign computes the assignment of a service's partitions, close to the
 // present one. There are as many as now, or as least says, or more if there are many nodes.
-func (o *Ops) assign(current *control.Layout, to *control.Placement, service string, copies int, least uint8) (layout.Assignment, error) {
+func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service string, copies int, least uint8) (layout.Assignment, error) {
 	ring := current.Ring(service)
 	// An abort may have left a service with fewer copies than the other has.
 	in := layout.Input{Bits: max(ring.Bits, least), ReplicationFactor: copies, ZoneRedundancy: min(to.ZoneRedundancy, copies)}
@@ -442,7 +442,7 @@ func (o *Ops) assign(current *control.Layout, to *control.Placement, service str
 
 // PartitionUse tells, for a ring and roles, how many partitions each node
 // holds and the size that every partition may have at once. A witness holds none.
-func PartitionUse(r *layout.Ring, roles []control.Role) (stored map[object.NodeID]int, partitionBytes int64) {
+func PartitionUse(r *layout.Ring, roles []catalog.Role) (stored map[object.NodeID]int, partitionBytes int64) {
 	stored = map[object.NodeID]int{}
 	sets := r.Assign
 	if r.Joint() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/expiry"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -93,7 +94,7 @@ func readLifecycleCursor(b []byte) (at lifecycleCursor) {
 }
 
 // nextWithRules is the bucket in which a run goes on, nil at its end.
-func nextWithRules(v *control.View, at lifecycleCursor) *control.Bucket {
+func nextWithRules(v *control.View, at lifecycleCursor) *catalog.Bucket {
 	for _, b := range v.Buckets() {
 		if c := bytes.Compare(b.ID[:], at.Bucket[:]); c > 0 || c == 0 && !at.Done {
 			if expiry.Uploads(b.Lifecycle) {

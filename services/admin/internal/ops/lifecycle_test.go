@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -29,7 +30,7 @@ func (b *bench) bucketWith(name string, rules ...setting.LifecycleRule) object.B
 
 func (b *bench) rule(id object.BucketID, rules ...setting.LifecycleRule) {
 	b.t.Helper()
-	if _, _, err := b.store.UpdateBucket(b.t.Context(), id, func(r *control.Bucket) error { r.Lifecycle = rules; return nil }); err != nil {
+	if _, _, err := b.store.UpdateBucket(b.t.Context(), id, func(r *catalog.Bucket) error { r.Lifecycle = rules; return nil }); err != nil {
 		b.t.Fatal(err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -22,6 +22,6 @@ func (o *Ops) SetLine(ctx context.Context, zone string, l allowance.Line) (Recei
 // isZone reports whether a node stands in a zone, or is about to.
 func (o *Ops) isZone(zone string) bool {
 	v := o.View()
-	return v.Layout != nil && slices.ContainsFunc(v.Layout.Roles, func(r control.Role) bool { return r.Zone == zone }) ||
+	return v.Layout != nil && slices.ContainsFunc(v.Layout.Roles, func(r catalog.Role) bool { return r.Zone == zone }) ||
 		slices.ContainsFunc(o.Nodes(), func(n Node) bool { return n.Zone == zone })
 }

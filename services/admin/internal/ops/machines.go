@@ -8,7 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -99,7 +99,7 @@ func (o *Ops) use(m Machine) MachineUse {
 		if l := o.View().Layout; l != nil && l.Blocks.Witness == n {
 			u.Witness = true
 		}
-		for _, s := range control.StorageServices {
+		for _, s := range catalog.StorageServices {
 			u.Needed = u.Needed || o.Duty(s, n) != adminv2.DutyNone
 		}
 	}
@@ -107,11 +107,11 @@ func (o *Ops) use(m Machine) MachineUse {
 }
 
 // held says what nodes have of the stored data, and of what of it nobody else does.
-func held(l *control.Layout, nodes []object.NodeID, up map[object.NodeID]bool) (h Held) {
+func held(l *catalog.Layout, nodes []object.NodeID, up map[object.NodeID]bool) (h Held) {
 	if l == nil {
 		return h
 	}
-	for _, s := range control.StorageServices {
+	for _, s := range catalog.StorageServices {
 		ring := l.Ring(s)
 		for p := range ring.Assign {
 			// Who is about to have a partition may lack some of it.
@@ -209,10 +209,10 @@ func (o *Ops) skipLost(ctx context.Context, nodes []object.NodeID) error {
 	if err != nil || l == nil || l.Change == nil {
 		return err
 	}
-	if !slices.ContainsFunc(control.StorageServices, func(s string) bool { return awaits(l.Ring(s), nodes) }) {
+	if !slices.ContainsFunc(catalog.StorageServices, func(s string) bool { return awaits(l.Ring(s), nodes) }) {
 		return nil
 	}
-	_, rev, err := o.store.SkipNodes(ctx, l.Version, nodes, func(l *control.Layout) error {
+	_, rev, err := o.store.SkipNodes(ctx, l.Version, nodes, func(l *catalog.Layout) error {
 		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip), "the data of the machine is not given up")
 	})
 	_, err = o.done(ctx, rev, err)

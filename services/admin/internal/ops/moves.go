@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -46,7 +46,7 @@ type NodeSpace struct {
 	UsableAfter                       int64
 }
 
-func gains(l *control.Layout, p int) []object.NodeID { return l.Blocks.Gains(layout.Partition(p)) }
+func gains(l *catalog.Layout, p int) []object.NodeID { return l.Blocks.Gains(layout.Partition(p)) }
 
 // keepers returns the replica sets of a partition without witnesses, and the keepers that only
 // the next set has.
@@ -93,7 +93,7 @@ func (o *Ops) moves(service string, ring *layout.Ring) (moves []Move) {
 }
 
 // space compares what a service holds in two layouts.
-func space(service string, before, after *control.Layout) Space {
+func space(service string, before, after *catalog.Layout) Space {
 	from, to := before.Ring(service), after.Ring(service)
 	s := Space{Service: service, Partitions: len(to.Assign), PartitionsMoved: to.Moves()}
 	heldBefore, sizeBefore := PartitionUse(from, before.Roles)
@@ -103,7 +103,7 @@ func space(service string, before, after *control.Layout) Space {
 		s.Parts = len(to.Assign) / len(from.Assign)
 	}
 	s.UsableBefore, s.UsableAfter = sizeBefore*int64(len(from.Assign)), sizeAfter*int64(len(to.Assign))
-	zones, all := map[object.NodeID]string{}, map[object.NodeID]control.Role{}
+	zones, all := map[object.NodeID]string{}, map[object.NodeID]catalog.Role{}
 	count := map[string]bool{}
 	for _, r := range before.Roles {
 		if r.Service == service {

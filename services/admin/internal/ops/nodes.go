@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -137,7 +137,7 @@ func (o *Ops) known() []Node {
 	return nodes
 }
 
-func (o *Ops) role(id object.NodeID) *control.Role {
+func (o *Ops) role(id object.NodeID) *catalog.Role {
 	if l := o.View().Layout; l != nil {
 		for i := range l.Roles {
 			if l.Roles[i].Node == id {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -90,17 +91,17 @@ func (b *bench) dangle(name string) {
 
 func TestRepairOfAliases(t *testing.T) {
 	b, ctx := newBench(t), t.Context()
-	k, _, err := b.store.CreateKey(ctx, control.Key{Name: "k"})
+	k, _, err := b.store.CreateKey(ctx, catalog.Key{Name: "k"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept, _, err := b.store.CreateBucket(ctx, control.NewBucket{Name: "kept", Keys: map[string]control.Permission{
+	kept, _, err := b.store.CreateBucket(ctx, control.NewBucket{Name: "kept", Keys: map[string]catalog.Permission{
 		k.ID: {Read: true}, "GKdeleted1": {Read: true},
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := b.store.UpdateKey(ctx, k.ID, func(k *control.Key) error {
+	if _, _, err := b.store.UpdateKey(ctx, k.ID, func(k *catalog.Key) error {
 		k.Aliases = map[string]object.BucketID{"mine": kept.ID, "gone": object.NewBucketID()}
 		return nil
 	}); err != nil {

@@ -14,6 +14,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/services/admin/internal/seals"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -108,7 +109,7 @@ type Fleet interface {
 	// count as live. If rev is a change of access then, after nil, nothing takes
 	// effect any more that an older state allows, whoever was not heard of: of
 	// each row, too few replicas are left that would do it.
-	Barrier(ctx context.Context, rev control.Revision, certain bool) error
+	Barrier(ctx context.Context, rev catalog.Revision, certain bool) error
 	// Answering returns nil once every process answers that was heard of of late:
 	// a certain barrier that follows is a short one. Whoever hangs is waited for
 	// until it counts as gone.
@@ -219,7 +220,7 @@ func (alone) Look(context.Context) {}
 
 func (alone) Refresh(context.Context, time.Duration) error { return nil }
 
-func (a alone) Barrier(ctx context.Context, rev control.Revision, _ bool) error {
+func (a alone) Barrier(ctx context.Context, rev catalog.Revision, _ bool) error {
 	return a.mirror.WaitRevision(ctx, rev)
 }
 
@@ -253,7 +254,7 @@ func (o *Ops) Now() time.Time { return o.now() }
 
 // Receipt says what became of a change that is durable.
 type Receipt struct {
-	Revision control.Revision
+	Revision catalog.Revision
 	// Everywhere says that the barrier was passed: see Fleet. Otherwise its time
 	// ran out, and it will be passed a little later.
 	Everywhere bool
@@ -261,7 +262,7 @@ type Receipt struct {
 
 // settle waits until this process shows a change and, for a limited time,
 // until all others do.
-func (o *Ops) settle(ctx context.Context, rev control.Revision) (Receipt, error) {
+func (o *Ops) settle(ctx context.Context, rev catalog.Revision) (Receipt, error) {
 	if err := o.mirror.WaitRevision(ctx, rev); err != nil {
 		return Receipt{}, fault.Wrap(fault.Indeterminate, err, "the change was made but is not visible yet")
 	}
@@ -276,7 +277,7 @@ func (o *Ops) settle(ctx context.Context, rev control.Revision) (Receipt, error)
 }
 
 // done settles a change that was made, or passes its error on.
-func (o *Ops) done(ctx context.Context, rev control.Revision, err error) (Receipt, error) {
+func (o *Ops) done(ctx context.Context, rev catalog.Revision, err error) (Receipt, error) {
 	if err != nil {
 		return Receipt{}, err
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -43,7 +43,7 @@ const holdingTimeout = 3 * time.Second
 
 // outlook completes a plan with what is stored. bandwidth, unless 0, is how many bytes a
 // node takes in each second. Errors: Invalid, it does not fit.
-func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *control.Layout, bandwidth int64) error {
+func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layout, bandwidth int64) error {
 	out := &p.Outlook
 	out.Bandwidth = cmp.Or(bandwidth, plan.Usual.Bandwidth)
 	out.Before, out.After = safety(current), safety(p.Layout.Settled())
@@ -54,7 +54,7 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *control.Layou
 	for _, n := range o.fleet.Nodes() {
 		nodes[n.ID] = n
 	}
-	for _, service := range control.StorageServices {
+	for _, service := range catalog.StorageServices {
 		size := partitionHolds(current.Ring(service), held)
 		after := p.Layout.Ring(service)
 		for i := range after.Assign {
@@ -112,7 +112,7 @@ func (o *Ops) holdings(ctx context.Context) map[object.NodeID]int64 {
 }
 
 // weigh says of moves how much they are, where nodes say what they hold.
-func (p *LayoutPlan) weigh(current *control.Layout, held map[object.NodeID]int64) {
+func (p *LayoutPlan) weigh(current *catalog.Layout, held map[object.NodeID]int64) {
 	for i := range p.Moves {
 		m := &p.Moves[i]
 		if bytes, known := held[m.From]; known {
@@ -144,12 +144,12 @@ func partitionHolds(ring *layout.Ring, held map[object.NodeID]int64) func(layout
 }
 
 // safety is that of rows and blocks together.
-func safety(l *control.Layout) (s Safety) {
+func safety(l *catalog.Layout) (s Safety) {
 	zones := map[object.NodeID]string{}
 	for _, r := range l.Roles {
 		zones[r.Node] = r.Zone
 	}
-	for i, service := range control.StorageServices {
+	for i, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		if ring.Epoch == 0 {
 			return Safety{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -23,22 +24,22 @@ type Owner struct {
 // Own makes the owner's key what it is to be, with all rights on all buckets that there are.
 // It may run at every start. Former keys end last, so that a start that is cut short locks
 // nobody out.
-func (o *Ops) Own(ctx context.Context, in Owner) (k *control.Key, err error) {
+func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 	v, err := o.store.Sync(ctx, o.mirror)
 	if err != nil {
 		return nil, err
 	}
 	if v.Key(in.ID) == nil {
-		k, _, err = o.store.CreateOwner(ctx, v, control.Key{ID: in.ID, Secret: in.Secret, Name: "owner", AllowCreateBucket: true, Created: o.now().UTC(), Account: &control.Account{Owner: true}})
+		k, _, err = o.store.CreateOwner(ctx, v, catalog.Key{ID: in.ID, Secret: in.Secret, Name: "owner", AllowCreateBucket: true, Created: o.now().UTC(), Account: &catalog.Account{Owner: true}})
 	} else {
-		k, _, err = o.store.UpdateKey(ctx, in.ID, func(k *control.Key) error {
+		k, _, err = o.store.UpdateKey(ctx, in.ID, func(k *catalog.Key) error {
 			if k.Secret != in.Secret && !o.lacksKey(k) {
 				k.Secret, k.Former = in.Secret, nil // nor does an older one count any more
 			}
 			if k.Account != nil && k.Account.Joined || k.Parent != "" {
 				k.Policy = nil // that of the user who the owner was
 			}
-			k.AllowCreateBucket, k.Expiration, k.Parent, k.Account = true, nil, "", &control.Account{Owner: true}
+			k.AllowCreateBucket, k.Expiration, k.Parent, k.Account = true, nil, "", &catalog.Account{Owner: true}
 			return nil
 		})
 	}
@@ -54,10 +55,10 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *control.Key, err error) {
 		return nil, err
 	}
 	for _, b := range v.Buckets() {
-		if b.Keys[in.ID] == control.AllPermissions {
+		if b.Keys[in.ID] == catalog.AllPermissions {
 			continue
 		}
-		if _, err := o.store.Allow(ctx, b.ID, in.ID, control.AllPermissions); err != nil && !fault.Is(err, fault.NotFound) {
+		if _, err := o.store.Allow(ctx, b.ID, in.ID, catalog.AllPermissions); err != nil && !fault.Is(err, fault.NotFound) {
 			return nil, err
 		}
 	}
@@ -65,7 +66,7 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *control.Key, err error) {
 		if id == in.ID {
 			continue
 		}
-		if _, err := o.store.DeleteKey(ctx, v, id); err != nil && !errors.Is(err, control.ErrNoSuchKey) {
+		if _, err := o.store.DeleteKey(ctx, v, id); err != nil && !errors.Is(err, catalog.ErrNoSuchKey) {
 			return nil, err
 		}
 	}
@@ -74,7 +75,7 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *control.Key, err error) {
 }
 
 // lacksKey reports whether the process can neither open the secret of a key nor seal another.
-func (o *Ops) lacksKey(k *control.Key) bool {
+func (o *Ops) lacksKey(k *catalog.Key) bool {
 	_, err := o.View().Seals().Root()
 	return control.Unopened(k.Secret) && err != nil
 }
@@ -91,7 +92,7 @@ func (o *Ops) bucketOnce(ctx context.Context, name string, settings []setting.Ch
 	if err := in.Settings.Apply(settings...); err != nil {
 		return err
 	}
-	if _, _, err := o.store.CreateBucket(ctx, in); err != nil && !errors.Is(err, control.ErrNameTaken) {
+	if _, _, err := o.store.CreateBucket(ctx, in); err != nil && !errors.Is(err, catalog.ErrNameTaken) {
 		return err
 	}
 	return o.store.NoteDefaults(ctx, "", name)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -19,7 +19,7 @@ func (o *Ops) TakePlaces(ctx context.Context) error {
 	}
 	up := o.up()
 	role := func(n object.NodeID) bool {
-		return slices.ContainsFunc(l.Roles, func(r control.Role) bool { return r.Node == n && r.Service == ServiceMeta })
+		return slices.ContainsFunc(l.Roles, func(r catalog.Role) bool { return r.Node == n && r.Service == ServiceMeta })
 	}
 	for _, n := range o.fleet.Nodes() {
 		for _, old := range n.Replaces {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -17,21 +18,21 @@ import (
 const ConsoleAdmin = "consoleAdmin"
 
 // builtin are the policies that MinIO has from the beginning, as far as they say something here.
-var builtin = map[string]*control.NamedPolicy{
+var builtin = map[string]*catalog.NamedPolicy{
 	"readonly":   allowing(`"s3:GetBucketLocation","s3:GetObject"`),
 	"readwrite":  allowing(`"s3:*"`),
 	"writeonly":  allowing(`"s3:PutObject"`),
 	ConsoleAdmin: allowing(`"s3:*"`),
 }
 
-func allowing(actions string) *control.NamedPolicy {
-	return &control.NamedPolicy{Text: json.RawMessage(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":[` + actions + `],"Resource":["arn:aws:s3:::*"]}]}`)}
+func allowing(actions string) *catalog.NamedPolicy {
+	return &catalog.NamedPolicy{Text: json.RawMessage(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":[` + actions + `],"Resource":["arn:aws:s3:::*"]}]}`)}
 }
 
 // rights is what decides which policies count for a key. A change is tried on it first.
 type rights struct {
-	policies map[string]*control.NamedPolicy
-	groups   map[string]*control.Group
+	policies map[string]*catalog.NamedPolicy
+	groups   map[string]*catalog.Group
 }
 
 func rightsOf(v *control.View) rights {
@@ -41,10 +42,10 @@ func rightsOf(v *control.View) rights {
 }
 
 // NamedPolicies are all policies that can be attached, by name.
-func (o *Ops) NamedPolicies() map[string]*control.NamedPolicy { return rightsOf(o.View()).policies }
+func (o *Ops) NamedPolicies() map[string]*catalog.NamedPolicy { return rightsOf(o.View()).policies }
 
 // of lists the names of the policies that count for a key: its own, and those of its groups.
-func (r *rights) of(k *control.Key) []string {
+func (r *rights) of(k *catalog.Key) []string {
 	names := map[string]bool{}
 	if k.Account != nil {
 		for _, name := range k.Account.Policies {
@@ -63,7 +64,7 @@ func (r *rights) of(k *control.Key) []string {
 }
 
 // govern gives a key the policy that those which count for it come to.
-func (r *rights) govern(k *control.Key) error {
+func (r *rights) govern(k *catalog.Key) error {
 	if k.Parent != "" || k.Account != nil && k.Account.Owner { // for whom none counts
 		return nil
 	}
@@ -79,7 +80,7 @@ func (r *rights) govern(k *control.Key) error {
 	for _, name := range names {
 		p := r.policies[name]
 		if p == nil {
-			return fault.Wrap(fault.NotFound, control.ErrNoSuchPolicy, "%q", name)
+			return fault.Wrap(fault.NotFound, catalog.ErrNoSuchPolicy, "%q", name)
 		}
 		all = append(all, p.Text)
 	}
@@ -91,14 +92,14 @@ func (r *rights) govern(k *control.Key) error {
 		}
 		k.Policy = d
 	}
-	k.ChangeAccount(func(a *control.Account) {
+	k.ChangeAccount(func(a *catalog.Account) {
 		a.Joined, a.Administrator = len(names) > 0, slices.Contains(names, ConsoleAdmin)
 	})
 	return nil
 }
 
 // governs reports whether a key is as govern leaves it.
-func (r *rights) governs(k *control.Key) (bool, error) {
+func (r *rights) governs(k *catalog.Key) (bool, error) {
 	want := *k
 	err := r.govern(&want)
 	same := (k.Policy == nil) == (want.Policy == nil) && (k.Policy == nil || k.Policy.String() == want.Policy.String())
@@ -133,7 +134,7 @@ const unfollowed = "the change is saved, but does not hold for all users yet: re
 // follow has keys follow what was changed of policies and groups at a revision, 0 for none. It
 // ends with a look that finds nothing to do, so that of several changes at once the last look
 // has seen all.
-func (o *Ops) follow(ctx context.Context, ids []string, rev control.Revision) (Receipt, error) {
+func (o *Ops) follow(ctx context.Context, ids []string, rev catalog.Revision) (Receipt, error) {
 	for {
 		v, err := o.store.Sync(ctx, o.mirror)
 		if err != nil {
@@ -150,7 +151,7 @@ func (o *Ops) follow(ctx context.Context, ids []string, rev control.Revision) (R
 				changed = true
 				_, rev, err = o.store.UpdateKey(ctx, id, r.govern)
 			}
-			if err != nil && !errors.Is(err, control.ErrNoSuchKey) {
+			if err != nil && !errors.Is(err, catalog.ErrNoSuchKey) {
 				return Receipt{}, fault.Wrap(fault.Indeterminate, err, unfollowed)
 			}
 		}
@@ -194,7 +195,7 @@ func (o *Ops) SetPolicy(ctx context.Context, name string, text json.RawMessage) 
 		return Receipt{}, err
 	}
 	r := rightsOf(v)
-	r.policies[name] = &control.NamedPolicy{Text: text}
+	r.policies[name] = &catalog.NamedPolicy{Text: text}
 	ids := r.holders(v, name)
 	if err := r.try(v, ids); err != nil {
 		return Receipt{}, err
@@ -254,11 +255,11 @@ func (o *Ops) AttachTo(ctx context.Context, keyID string, change func(names []st
 		return Receipt{}, err
 	}
 	r := rightsOf(v)
-	_, rev, err := o.store.UpdateKey(ctx, keyID, func(k *control.Key) error {
+	_, rev, err := o.store.UpdateKey(ctx, keyID, func(k *catalog.Key) error {
 		if err := mayBeUser(k); err != nil {
 			return err
 		}
-		k.ChangeAccount(func(a *control.Account) { a.Policies = change(a.Policies) })
+		k.ChangeAccount(func(a *catalog.Account) { a.Policies = change(a.Policies) })
 		return r.govern(k)
 	})
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -35,8 +35,8 @@ type RemoteChange struct {
 // RemoteSet is a target as it was set up.
 type RemoteSet struct {
 	Receipt
-	Bucket *control.Bucket
-	Remote *control.Remote
+	Bucket *catalog.Bucket
+	Remote *catalog.Remote
 	// Mode is empty if the target was not asked.
 	Mode replication.Mode
 }
@@ -60,7 +60,7 @@ func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, in RemoteChange
 			return set, err
 		}
 	}
-	set.Bucket, set.Receipt, err = o.updateRoutes(ctx, id, func(b *control.Bucket) (err error) {
+	set.Bucket, set.Receipt, err = o.updateRoutes(ctx, id, func(b *catalog.Bucket) (err error) {
 		r, err = o.putRemote(b, &in)
 		return err
 	})
@@ -80,7 +80,7 @@ var (
 const maxRemoteURL, maxRemoteKey, maxAuthority = 400, 256, 16 << 10
 
 // putRemote makes the change in a bucket's record, and returns the remote there.
-func (o *Ops) putRemote(b *control.Bucket, in *RemoteChange) (*control.Remote, error) {
+func (o *Ops) putRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Remote, error) {
 	r, err := o.findOrAddRemote(b, in)
 	switch {
 	case err != nil:
@@ -108,7 +108,7 @@ func (o *Ops) putRemote(b *control.Bucket, in *RemoteChange) (*control.Remote, e
 	return r, putRule(b, r, *in.Rule)
 }
 
-func (o *Ops) findOrAddRemote(b *control.Bucket, in *RemoteChange) (*control.Remote, error) {
+func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Remote, error) {
 	if in.URL == "" {
 		return findRemote(b, in.Name)
 	}
@@ -117,7 +117,7 @@ func (o *Ops) findOrAddRemote(b *control.Bucket, in *RemoteChange) (*control.Rem
 		u.RawQuery != "" || u.Fragment != "" || !remoteBucket.MatchString(strings.Trim(u.Path, "/")) {
 		return nil, fault.New(fault.Invalid, "a target is written like https://s3.example.org/bucket, without a key in it")
 	}
-	r := control.Remote{Name: in.Name, Created: o.now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
+	r := catalog.Remote{Name: in.Name, Created: o.now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
 	var ids []string
 	for i := range b.Remotes {
 		if have := &b.Remotes[i]; have.URL() == r.URL() {
@@ -139,8 +139,8 @@ func (o *Ops) findOrAddRemote(b *control.Bucket, in *RemoteChange) (*control.Rem
 		return nil, fault.New(fault.Invalid, "the name of a target has up to 100 letters, digits, dots and hyphens")
 	case b.Remote(r.Name) != nil:
 		return nil, fault.New(fault.Invalid, "the bucket has a target %s at another address: remove that target first, or choose another name", r.Name)
-	case len(b.Remotes) >= control.MaxRemotes:
-		return nil, fault.New(fault.Invalid, "a bucket has at most %d targets", control.MaxRemotes)
+	case len(b.Remotes) >= catalog.MaxRemotes:
+		return nil, fault.New(fault.Invalid, "a bucket has at most %d targets", catalog.MaxRemotes)
 	}
 	r.ID = replication.NewID(ids)
 	b.Remotes = append(b.Remotes, r)
@@ -148,7 +148,7 @@ func (o *Ops) findOrAddRemote(b *control.Bucket, in *RemoteChange) (*control.Rem
 }
 
 // findRemote returns the remote of a bucket with a name or an id. Errors: NotFound.
-func findRemote(b *control.Bucket, name string) (*control.Remote, error) {
+func findRemote(b *catalog.Bucket, name string) (*catalog.Remote, error) {
 	if r := b.Remote(name); r != nil {
 		return r, nil
 	}
@@ -156,7 +156,7 @@ func findRemote(b *control.Bucket, name string) (*control.Remote, error) {
 }
 
 // putRule adds a rule for a remote, above all others or in place of the rule with the same filter.
-func putRule(b *control.Bucket, r *control.Remote, rule setting.ReplicationRule) error {
+func putRule(b *catalog.Bucket, r *catalog.Remote, rule setting.ReplicationRule) error {
 	rules := slices.Clone(b.Replication)
 	rule.Destination = r.ARN()
 	same := slices.IndexFunc(rules, func(have setting.ReplicationRule) bool {
@@ -183,7 +183,7 @@ func putRule(b *control.Bucket, r *control.Remote, rule setting.ReplicationRule)
 }
 
 // try asks a remote what it keeps, and puts the region that it names into the change.
-func (o *Ops) try(ctx context.Context, b *control.Bucket, r *control.Remote, in *RemoteChange) (mode replication.Mode, err error) {
+func (o *Ops) try(ctx context.Context, b *catalog.Bucket, r *catalog.Remote, in *RemoteChange) (mode replication.Mode, err error) {
 	defer func() {
 		if _, ok := errors.AsType[*remote.Error](err); ok {
 			err = fault.New(fault.Invalid, "%s cannot be used: %v", r.URL(), err)
@@ -222,9 +222,9 @@ func (o *Ops) try(ctx context.Context, b *control.Bucket, r *control.Remote, in 
 // updateRoutes changes a bucket's record, and has the remotes compared whose rules have changed.
 // They are compared anew once every gateway leaves notes by the new rules: a comparison that has
 // begun earlier may have passed an object that was written without a note.
-func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(*control.Bucket) error) (*control.Bucket, Receipt, error) {
+func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(*catalog.Bucket) error) (*catalog.Bucket, Receipt, error) {
 	var changed []string
-	ask := func(b *control.Bucket) error {
+	ask := func(b *catalog.Bucket) error {
 		for _, id := range changed {
 			if r := b.Remote(id); r != nil {
 				r.Round++
@@ -232,7 +232,7 @@ func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(
 		}
 		return nil
 	}
-	b, rev, err := o.store.UpdateBucket(ctx, id, func(b *control.Bucket) error {
+	b, rev, err := o.store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		before := map[string]setting.Replication{}
 		for _, r := range b.Remotes {
 			before[r.ID] = b.RulesFor(r.ID)
@@ -260,7 +260,7 @@ func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(
 // RemoveRemote ends the replication to a target. The copies stay. With its rules, they go too;
 // otherwise a target that rules name stays. Errors: NotFound, Conflict.
 func (o *Ops) RemoveRemote(ctx context.Context, id object.BucketID, name string, withRules bool) (Receipt, error) {
-	_, receipt, err := o.updateRoutes(ctx, id, func(b *control.Bucket) error {
+	_, receipt, err := o.updateRoutes(ctx, id, func(b *catalog.Bucket) error {
 		r, err := findRemote(b, name)
 		if err != nil {
 			return err
@@ -270,7 +270,7 @@ func (o *Ops) RemoveRemote(ctx context.Context, id object.BucketID, name string,
 			return fault.New(fault.Conflict, "replication rules of the bucket still name the target")
 		}
 		gone := r.ID
-		b.Replication, b.Remotes = others, slices.DeleteFunc(b.Remotes, func(have control.Remote) bool { return have.ID == gone })
+		b.Replication, b.Remotes = others, slices.DeleteFunc(b.Remotes, func(have catalog.Remote) bool { return have.ID == gone })
 		return nil
 	})
 	return receipt, err
@@ -278,7 +278,7 @@ func (o *Ops) RemoveRemote(ctx context.Context, id object.BucketID, name string,
 
 // CompareRemote has a target compared with its bucket, and mended. Errors: NotFound, Conflict.
 func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, name string) (Receipt, error) {
-	_, rev, err := o.store.UpdateBucket(ctx, id, func(b *control.Bucket) error {
+	_, rev, err := o.store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		r, err := findRemote(b, name)
 		if err != nil {
 			return err
@@ -292,12 +292,12 @@ func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, name string
 }
 
 // Route holds the rows of a target.
-func (o *Ops) Route(b *control.Bucket, r *control.Remote) (replication.Route, error) {
+func (o *Ops) Route(b *catalog.Bucket, r *catalog.Remote) (replication.Route, error) {
 	return replication.Route{Rows: o.rows, Bucket: b.ID, Target: r.ID}, o.needRows()
 }
 
 // RemoteStatus reads how far a target is behind.
-func (o *Ops) RemoteStatus(ctx context.Context, b *control.Bucket, r *control.Remote) (replication.Status, error) {
+func (o *Ops) RemoteStatus(ctx context.Context, b *catalog.Bucket, r *catalog.Remote) (replication.Status, error) {
 	route, err := o.Route(b, r)
 	if err != nil {
 		return replication.Status{}, err

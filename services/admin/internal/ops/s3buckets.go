@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -35,7 +36,7 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	}
 	in := control.NewBucket{Name: name}
 	if k.AllowCreateBucket { // others may what their policies say, as long as these do
-		in.Keys = map[string]control.Permission{keyID: control.AllPermissions}
+		in.Keys = map[string]catalog.Permission{keyID: catalog.AllPermissions}
 	}
 	in.Keys = s.ownedToo(in.Keys)
 	if err := s.heeded(ctx, settings); err != nil {
@@ -77,7 +78,7 @@ func (s S3Buckets) Set(ctx context.Context, keyID string, id object.BucketID, se
 	if err := s.reached(ctx, settings); err != nil {
 		return err
 	}
-	r, err := s.set(ctx, id, settings, func(b *control.Bucket) error {
+	r, err := s.set(ctx, id, settings, func(b *catalog.Bucket) error {
 		if !s.owns(k, b, actionsOf(settings)...) {
 			return fault.New(fault.Denied, "key %s does not own the bucket", keyID)
 		}
@@ -91,7 +92,7 @@ func (s S3Buckets) Set(ctx context.Context, keyID string, id object.BucketID, se
 
 // owns reports whether a key may change a bucket: as its owner, or because a policy that was
 // attached in MinIO's way gives it all of some actions.
-func (s S3Buckets) owns(k *control.Key, b *control.Bucket, actions ...string) bool {
+func (s S3Buckets) owns(k *catalog.Key, b *catalog.Bucket, actions ...string) bool {
 	switch {
 	case k.Expired(s.now()):
 		return false
@@ -134,7 +135,7 @@ func actionsOf(settings []setting.Change) (actions []string) {
 // insist waits on until a change is applied everywhere. S3 has no word for one that is
 // saved and not in force yet, and a right that it withdraws would still open something:
 // Indeterminate, and clients try again.
-func (s S3Buckets) insist(ctx context.Context, rev control.Revision) error {
+func (s S3Buckets) insist(ctx context.Context, rev catalog.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, insistFor)
 	defer cancel()
 	for {

@@ -5,7 +5,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/seals"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 
@@ -38,6 +38,6 @@ func (h keyHolders) Processes() (all []seals.Process) {
 
 func (h keyHolders) Look(ctx context.Context) error { return h.fleet.Refresh(ctx, nodeapi.Window) }
 
-func (h keyHolders) Barrier(ctx context.Context, rev control.Revision) error {
+func (h keyHolders) Barrier(ctx context.Context, rev catalog.Revision) error {
 	return h.fleet.Barrier(ctx, rev, false)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -19,7 +19,7 @@ type TokenChange struct {
 	Scope *[]string
 }
 
-func (c TokenChange) apply(t *control.Token) error {
+func (c TokenChange) apply(t *catalog.Token) error {
 	if c.NeverExpires && c.Expiration != nil {
 		return fault.New(fault.Invalid, "a token either expires or never expires")
 	}
@@ -40,7 +40,7 @@ func (c TokenChange) apply(t *control.Token) error {
 
 // mayGrant refuses to let a caller make a token that may more, or longer, than
 // the caller's own. A nil caller holds everything.
-func mayGrant(caller, t *control.Token) error {
+func mayGrant(caller, t *catalog.Token) error {
 	if caller == nil {
 		return nil
 	}
@@ -57,8 +57,8 @@ func mayGrant(caller, t *control.Token) error {
 // CreateToken makes an admin token and returns its secret, which is kept
 // nowhere. caller is the token of who asks, nil when that holds everything.
 // Without a scope the new token may all that the caller may. Errors: Denied.
-func (o *Ops) CreateToken(ctx context.Context, caller *control.Token, c TokenChange) (secret string, t *control.Token, r Receipt, err error) {
-	next := control.Token{Name: "token made " + o.now().UTC().Format("2006-01-02 15:04"), Scope: []string{"*"}}
+func (o *Ops) CreateToken(ctx context.Context, caller *catalog.Token, c TokenChange) (secret string, t *catalog.Token, r Receipt, err error) {
+	next := catalog.Token{Name: "token made " + o.now().UTC().Format("2006-01-02 15:04"), Scope: []string{"*"}}
 	if caller != nil {
 		next.Scope, next.Expiration = caller.Scope, caller.Expiration
 	}
@@ -78,13 +78,13 @@ func (o *Ops) CreateToken(ctx context.Context, caller *control.Token, c TokenCha
 
 // UpdateToken changes an admin token. Errors: Denied also when the token as it
 // was may more than the caller.
-func (o *Ops) UpdateToken(ctx context.Context, caller *control.Token, id string, c TokenChange) (*control.Token, Receipt, error) {
+func (o *Ops) UpdateToken(ctx context.Context, caller *catalog.Token, id string, c TokenChange) (*catalog.Token, Receipt, error) {
 	if c.Name != nil {
 		if err := o.View().NewTokenName(id, *c.Name); err != nil {
 			return nil, Receipt{}, err
 		}
 	}
-	t, rev, err := o.store.UpdateToken(ctx, id, func(t *control.Token) error {
+	t, rev, err := o.store.UpdateToken(ctx, id, func(t *catalog.Token) error {
 		if caller != nil && caller.ID != t.ID {
 			if err := mayGrant(caller, t); err != nil {
 				return err

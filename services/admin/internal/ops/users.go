@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -11,7 +12,7 @@ import (
 )
 
 // mayBeUser refuses keys whose rights do not come from policies.
-func mayBeUser(k *control.Key) error {
+func mayBeUser(k *catalog.Key) error {
 	switch {
 	case k.Parent != "":
 		return fault.New(fault.Invalid, "the access key %s acts as the user %s, and is no user itself", k.ID, k.Parent)
@@ -29,7 +30,7 @@ func (o *Ops) SetUser(ctx context.Context, id, secret string, disabled bool) (Re
 		return Receipt{}, err
 	}
 	if v.Key(id) != nil {
-		_, rev, err := o.store.UpdateKey(ctx, id, func(k *control.Key) error {
+		_, rev, err := o.store.UpdateKey(ctx, id, func(k *catalog.Key) error {
 			if err := mayBeUser(k); err != nil {
 				return err
 			}
@@ -41,7 +42,7 @@ func (o *Ops) SetUser(ctx context.Context, id, secret string, disabled bool) (Re
 		})
 		return o.done(ctx, rev, err)
 	}
-	k := control.Key{ID: id, Secret: secret, Created: o.now().UTC()}
+	k := catalog.Key{ID: id, Secret: secret, Created: o.now().UTC()}
 	k.Disable(disabled, o.now())
 	_, rev, err := o.chosen(ctx, v, k)
 	return o.done(ctx, rev, err)
@@ -49,7 +50,7 @@ func (o *Ops) SetUser(ctx context.Context, id, secret string, disabled bool) (Re
 
 // chosen makes a key whose id somebody chose. It must not be another key's name, by which that
 // one is found.
-func (o *Ops) chosen(ctx context.Context, v *control.View, k control.Key) (*control.Key, control.Revision, error) {
+func (o *Ops) chosen(ctx context.Context, v *control.View, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
 	for _, other := range v.Keys() {
 		if other.Name == k.ID {
 			return nil, 0, fault.New(fault.Invalid, "%q is the name of the access key %s: choose another one", k.ID, other.ID)
@@ -60,7 +61,7 @@ func (o *Ops) chosen(ctx context.Context, v *control.View, k control.Key) (*cont
 
 // DisableUser takes the key of a user out of use, or puts it back. Errors: NotFound.
 func (o *Ops) DisableUser(ctx context.Context, id string, disabled bool) (Receipt, error) {
-	_, rev, err := o.store.UpdateKey(ctx, id, func(k *control.Key) error {
+	_, rev, err := o.store.UpdateKey(ctx, id, func(k *catalog.Key) error {
 		if err := mayBeUser(k); err != nil {
 			return err
 		}
@@ -92,7 +93,7 @@ type Child struct {
 	Limit **policy.Document
 }
 
-func (c Child) apply(k *control.Key, now time.Time) error {
+func (c Child) apply(k *catalog.Key, now time.Time) error {
 	if c.Secret != nil && *c.Secret != k.Secret {
 		k.Secret, k.Former, k.Renewed = *c.Secret, nil, now.UTC()
 	}
@@ -100,7 +101,7 @@ func (c Child) apply(k *control.Key, now time.Time) error {
 		k.Name = *c.Name
 	}
 	if c.Description != nil {
-		k.ChangeAccount(func(a *control.Account) { a.Description = *c.Description })
+		k.ChangeAccount(func(a *catalog.Account) { a.Description = *c.Description })
 	}
 	if c.Limit != nil {
 		k.Policy = *c.Limit
@@ -121,7 +122,7 @@ func (c Child) apply(k *control.Key, now time.Time) error {
 
 // CreateChild makes an access key that acts as another one. An empty id or no secret is
 // generated. Errors: NotFound (the parent); AlreadyExists.
-func (o *Ops) CreateChild(ctx context.Context, parent, id string, c Child) (*control.Key, Receipt, error) {
+func (o *Ops) CreateChild(ctx context.Context, parent, id string, c Child) (*catalog.Key, Receipt, error) {
 	if err := o.Require(ctx, feature.Accounts, "An access key that acts as another one"); err != nil {
 		return nil, Receipt{}, err
 	}
@@ -131,13 +132,13 @@ func (o *Ops) CreateChild(ctx context.Context, parent, id string, c Child) (*con
 	}
 	switch p := v.Key(parent); {
 	case p == nil:
-		return nil, Receipt{}, control.NoSuchKey(parent)
+		return nil, Receipt{}, catalog.NoSuchKey(parent)
 	case p.Parent != "":
 		return nil, Receipt{}, fault.New(fault.Invalid, "%s acts as %s: make the access key for %s", parent, p.Parent, p.Parent)
 	}
-	k := control.Key{ID: id, Secret: control.NewSecret(), Parent: parent, Created: o.now().UTC()}
+	k := catalog.Key{ID: id, Secret: catalog.NewSecret(), Parent: parent, Created: o.now().UTC()}
 	if id == "" {
-		k.ID = control.NewKeyID()
+		k.ID = catalog.NewKeyID()
 	}
 	if err := c.apply(&k, o.now()); err != nil {
 		return nil, Receipt{}, err
@@ -156,7 +157,7 @@ func (o *Ops) CreateChild(ctx context.Context, parent, id string, c Child) (*con
 
 // orphaned removes a new key whose parent was deleted meanwhile: the deletion may have missed
 // it, and it would act as the next key of that id.
-func (o *Ops) orphaned(ctx context.Context, k *control.Key) error {
+func (o *Ops) orphaned(ctx context.Context, k *catalog.Key) error {
 	_, err := o.store.Key(ctx, k.Parent)
 	if !fault.Is(err, fault.NotFound) {
 		return err
@@ -174,9 +175,9 @@ func (o *Ops) UpdateChild(ctx context.Context, id string, c Child) (Receipt, err
 			return Receipt{}, err
 		}
 	}
-	_, rev, err := o.store.UpdateKey(ctx, id, func(k *control.Key) error {
+	_, rev, err := o.store.UpdateKey(ctx, id, func(k *catalog.Key) error {
 		if k.Parent == "" {
-			return control.NoSuchKey(id)
+			return catalog.NoSuchKey(id)
 		}
 		return c.apply(k, o.now())
 	})

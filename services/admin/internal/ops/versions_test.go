@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -57,12 +58,12 @@ func TestRestoreObjects(t *testing.T) {
 // deaf is a fleet in which somebody does not confirm changes.
 type deaf struct{ Fleet }
 
-func (deaf) Barrier(context.Context, control.Revision, bool) error { return errors.New("no answer") }
+func (deaf) Barrier(context.Context, catalog.Revision, bool) error { return errors.New("no answer") }
 
 // TestVersionsNeedAGuard: versions are on only once no gateway writes blindly any more.
 func TestVersionsNeedAGuard(t *testing.T) {
 	b := newBench(t)
-	if _, rev, err := b.store.CreateCluster(t.Context(), control.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
+	if _, rev, err := b.store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
 		t.Fatal(err)
 	} else if err := b.mirror.WaitRevision(t.Context(), rev); err != nil {
 		t.Fatal(err)
@@ -75,7 +76,7 @@ func TestVersionsNeedAGuard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := func() *control.Bucket {
+	now := func() *catalog.Bucket {
 		t.Helper()
 		r, _, err := b.store.Bucket(t.Context(), bucket.ID)
 		if err != nil {
@@ -102,16 +103,16 @@ func TestVersionsNeedAGuard(t *testing.T) {
 // acts by the old one any more.
 func TestSettingsOverS3AreInForce(t *testing.T) {
 	b := newBench(t)
-	if _, rev, err := b.store.CreateCluster(t.Context(), control.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
+	if _, rev, err := b.store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
 		t.Fatal(err)
 	} else if err := b.mirror.WaitRevision(t.Context(), rev); err != nil {
 		t.Fatal(err)
 	}
-	owner, _, err := b.store.CreateKey(t.Context(), control.Key{})
+	owner, _, err := b.store.CreateKey(t.Context(), catalog.Key{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	bucket, _, err := b.store.CreateBucket(t.Context(), control.NewBucket{Name: "photos", Keys: map[string]control.Permission{owner.ID: control.AllPermissions}})
+	bucket, _, err := b.store.CreateBucket(t.Context(), control.NewBucket{Name: "photos", Keys: map[string]catalog.Permission{owner.ID: catalog.AllPermissions}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -24,16 +24,16 @@ const (
 )
 
 // witnesses are the roles of that kind. A layout that was applied has one at most.
-func witnesses(roles []control.Role) []control.Role {
-	return slices.DeleteFunc(slices.Clone(roles), func(r control.Role) bool { return !r.Witness })
+func witnesses(roles []catalog.Role) []catalog.Role {
+	return slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool { return !r.Witness })
 }
 
 // mayDiffer refuses a witness, and a number of copies for rows alone, where they cannot be.
-func (o *Ops) mayDiffer(ctx context.Context, changes []control.RoleChange, metaCopies int) error {
+func (o *Ops) mayDiffer(ctx context.Context, changes []catalog.RoleChange, metaCopies int) error {
 	if metaCopies < 0 || metaCopies > layout.MaxReplicationFactor {
 		return fault.New(fault.Invalid, "%d copies of metadata are not possible: there can be 1 to %d", metaCopies, layout.MaxReplicationFactor)
 	}
-	if slices.ContainsFunc(changes, func(c control.RoleChange) bool { return c.Role != nil && c.Role.Witness }) {
+	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Witness }) {
 		return o.Require(ctx, feature.Replicas, "A witness")
 	}
 	if metaCopies != 0 {
@@ -43,14 +43,14 @@ func (o *Ops) mayDiffer(ctx context.Context, changes []control.RoleChange, metaC
 }
 
 // stageCopies stages the numbers of copies in p. Numbers that change nothing are not staged.
-func (o *Ops) stageCopies(current *control.Layout, s *control.StagedLayout, p Parameters) {
+func (o *Ops) stageCopies(current *catalog.Layout, s *catalog.StagedLayout, p Parameters) {
 	if p.Copies == 0 && p.MetaCopies == 0 {
 		return
 	}
 	s.Copies, s.MetaCopies = cmp.Or(p.Copies, s.Copies), p.MetaCopies
 	plain := *s
 	plain.Copies, plain.MetaCopies = 0, 0
-	if !slices.ContainsFunc(control.StorageServices, func(service string) bool {
+	if !slices.ContainsFunc(catalog.StorageServices, func(service string) bool {
 		return o.copies(current, s, service) != o.copies(current, &plain, service)
 	}) {
 		*s = plain
@@ -60,7 +60,7 @@ func (o *Ops) stageCopies(current *control.Layout, s *control.StagedLayout, p Pa
 // copies is how many lasting copies of its data a service keeps once staged changes are applied.
 // Unless their number is staged too, rows follow a change of the blocks: rows get as many copies,
 // and one more beside a witness.
-func (o *Ops) copies(current *control.Layout, s *control.StagedLayout, service string) int {
+func (o *Ops) copies(current *catalog.Layout, s *catalog.StagedLayout, service string) int {
 	now := cmp.Or(current.Ring(service).Copies(), o.View().Cluster.ReplicationFactor)
 	switch {
 	case s == nil:
@@ -78,7 +78,7 @@ func (o *Ops) copies(current *control.Layout, s *control.StagedLayout, service s
 }
 
 // checkCopies refuses numbers of copies that do not go with each other or with the roles.
-func (o *Ops) checkCopies(current *control.Layout, s *control.StagedLayout, roles []control.Role) error {
+func (o *Ops) checkCopies(current *catalog.Layout, s *catalog.StagedLayout, roles []catalog.Role) error {
 	rows, blocks, all := o.copies(current, s, ServiceMeta), o.copies(current, s, ServiceBlocks), witnesses(roles)
 	switch {
 	case s != nil && s.MetaCopies != 0 && rows < blocks:
@@ -93,10 +93,10 @@ func (o *Ops) checkCopies(current *control.Layout, s *control.StagedLayout, role
 
 // Propose stages the roles of a machine that has joined, for those of its nodes that have no role
 // yet. With a witness among the roles, a cluster of one copy is to have two.
-func (o *Ops) Propose(ctx context.Context, roles []control.Role) error {
+func (o *Ops) Propose(ctx context.Context, roles []catalog.Role) error {
 	if l := o.View().Layout; l != nil {
-		roles = slices.DeleteFunc(slices.Clone(roles), func(r control.Role) bool {
-			return slices.ContainsFunc(l.Roles, func(has control.Role) bool { return has.Node == r.Node })
+		roles = slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool {
+			return slices.ContainsFunc(l.Roles, func(has catalog.Role) bool { return has.Node == r.Node })
 		})
 	}
 	if len(roles) == 0 {
@@ -139,7 +139,7 @@ func (o *Ops) skipRemoved(ctx context.Context) {
 
 // witnessWarnings say that the disks in the zone of the witness are filling up, which nobody
 // would notice while all keepers are there.
-func (o *Ops) witnessWarnings(l *control.Layout) (warnings []string) {
+func (o *Ops) witnessWarnings(l *catalog.Layout) (warnings []string) {
 	if l == nil || !l.Blocks.Witnessed() {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -31,14 +32,14 @@ func (k *Keeper) tendImports(ctx context.Context) error {
 	if last == nil || k.Now().Sub(*last) < importQuiet {
 		return nil
 	}
-	_, err := k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool { k.nextRound(b); return true })
+	_, err := k.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool { k.nextRound(b); return true })
 	if err == nil {
 		k.imported.CompareAndSwap(last, nil)
 	}
 	return err
 }
 
-func (k *Keeper) nextRound(b *control.Backlog) {
+func (k *Keeper) nextRound(b *catalog.Backlog) {
 	if b.Saved.IsZero() {
 		b.Tranquility = defaultTranquility
 	}
@@ -50,7 +51,7 @@ func (k *Keeper) tendBacklog(ctx context.Context, v *control.View) error {
 	now := v.Backlog
 	switch {
 	case now == nil || now.Progress.Done && !now.Finished() && !now.Paused && k.repeatDue(now):
-		_, err := k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool {
+		_, err := k.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
 			due := b.Progress.Round == 0 || now != nil && b.Progress.Round == now.Progress.Round
 			if due {
 				k.nextRound(b)
@@ -73,7 +74,7 @@ func (k *Keeper) tendBacklog(ctx context.Context, v *control.View) error {
 	if !save && worker == now.Gateway {
 		return nil
 	}
-	_, err = k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool {
+	_, err = k.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
 		if b.Progress.Round != live.Round {
 			return false
 		}
@@ -85,7 +86,7 @@ func (k *Keeper) tendBacklog(ctx context.Context, v *control.View) error {
 	return err
 }
 
-func (k *Keeper) repeatDue(b *control.Backlog) bool {
+func (k *Keeper) repeatDue(b *catalog.Backlog) bool {
 	return k.Now().Sub(b.Saved).Abs() > min(firstRepeat<<min(b.Progress.Round-1, 16), longestRepeat)
 }
 
@@ -101,14 +102,14 @@ func (k *Keeper) worker(ctx context.Context, v *control.View) (object.NodeID, er
 }
 
 // applied returns nil once every live process has applied rev.
-func (k *Keeper) applied(ctx context.Context, rev control.Revision) error {
+func (k *Keeper) applied(ctx context.Context, rev catalog.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	return k.Fleet.Barrier(ctx, rev)
 }
 
 // progress is how far the round of a backlog has come, by the newest word of a gateway.
-func (k *Keeper) progress(b *control.Backlog) nodeapi.Sealing {
+func (k *Keeper) progress(b *catalog.Backlog) nodeapi.Sealing {
 	best := b.Progress
 	for _, p := range k.Fleet.Processes() {
 		if p.Sealing != nil && p.Sealing.Round == best.Round && p.Sealing.After(&best) {

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
@@ -45,7 +46,7 @@ type Fleet interface {
 	// Look asks who is there.
 	Look(ctx context.Context) error
 	// Barrier returns nil once every live process has applied rev.
-	Barrier(ctx context.Context, rev control.Revision) error
+	Barrier(ctx context.Context, rev catalog.Revision) error
 }
 
 // Options are what a Keeper is built of.
@@ -64,7 +65,7 @@ type Keeper struct {
 	// imported is when a restore last wrote rows; nil once a round has begun since.
 	imported atomic.Pointer[time.Time]
 	// checked and checkedBy are what the records were last found sealed at; of the goroutine of Run.
-	checked   control.Revision
+	checked   catalog.Revision
 	checkedBy *sealkey.Ring
 }
 
@@ -152,7 +153,7 @@ func (k *Keeper) without(ids []sealkey.ID) string {
 	return strings.Join(names, "; ")
 }
 
-func (k *Keeper) begin(ctx context.Context) (control.Revision, error) {
+func (k *Keeper) begin(ctx context.Context) (catalog.Revision, error) {
 	hadKeys := k.Mirror.View().HadKeys
 	rev, err := k.Store.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Begin(hadKeys) })
 	if err == nil {

@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // ChangeKey carries out an order about a key, and returns the revision of the change.
-func (k *Keeper) ChangeKey(ctx context.Context, in adminv2.SealKeyChange) (control.Revision, error) {
+func (k *Keeper) ChangeKey(ctx context.Context, in adminv2.SealKeyChange) (catalog.Revision, error) {
 	var root sealkey.ID
 	var change func(*sealkey.Draft) error
 	switch {
@@ -55,7 +55,7 @@ func (k *Keeper) dispensable(ctx context.Context, root sealkey.ID) error {
 
 // Steer pauses the sealing of old data, or has it go on. To go on makes the keyring although some
 // processes lack the key, and begins another round if the last round has ended.
-func (k *Keeper) Steer(ctx context.Context, in adminv2.SealingChange) (control.Revision, error) {
+func (k *Keeper) Steer(ctx context.Context, in adminv2.SealingChange) (catalog.Revision, error) {
 	if t := in.Tranquility; t != nil && (*t < 0 || *t > 99) {
 		return 0, fault.New(fault.Invalid, "the tranquility is a number from 0 to 99")
 	}
@@ -70,7 +70,7 @@ func (k *Keeper) Steer(ctx context.Context, in adminv2.SealingChange) (control.R
 	if err := k.Fleet.Look(ctx); err != nil {
 		return 0, err
 	}
-	return k.Store.ChangeBacklog(ctx, func(b *control.Backlog) bool {
+	return k.Store.ChangeBacklog(ctx, func(b *catalog.Backlog) bool {
 		if b.Progress = k.progress(b); b.Progress.Round == 0 || b.Progress.Done && !in.Paused {
 			k.nextRound(b)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -14,7 +15,7 @@ func describeCORS(r setting.CORSRule) adminv2.CORSRule {
 }
 
 // DescribeBucket writes a bucket, without what is counted of it.
-func DescribeBucket(v *control.View, b *control.Bucket) adminv2.BucketInfo {
+func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 	info := adminv2.BucketInfo{
 		ID: adminv2.Bucket(b.ID), Created: b.Created, GlobalAliases: NonNil(v.GlobalAliases(b.ID)), Keys: []adminv2.BucketInfoKey{},
 		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings,

@@ -8,15 +8,15 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // DescribeRole writes a role.
-func DescribeRole(r control.Role) adminv2.AssignedRole {
+func DescribeRole(r catalog.Role) adminv2.AssignedRole {
 	return adminv2.AssignedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, Tags: NonNil(r.Tags), Capacity: &r.CapacityBytes, Witness: r.Witness}
 }
 
-func describeBystander(b control.Bystander) adminv2.AssignedRole {
+func describeBystander(b catalog.Bystander) adminv2.AssignedRole {
 	return adminv2.AssignedRole{ID: b.ID, Zone: b.Zone, Tags: NonNil(b.Tags)}
 }
 
@@ -50,7 +50,7 @@ func DescribeNode(n ops.Node, now time.Time) adminv2.NodeStatus {
 }
 
 // AddBystanders adds the nodes that only have a role, and gives others theirs.
-func AddBystanders(s *adminv2.ClusterStatus, l *control.Layout) {
+func AddBystanders(s *adminv2.ClusterStatus, l *catalog.Layout) {
 	for _, b := range l.Bystanders {
 		role := describeBystander(b)
 		i := slices.IndexFunc(s.Nodes, func(n adminv2.NodeStatus) bool { return n.ID == b.ID })

@@ -5,7 +5,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -60,7 +60,7 @@ func DescribeComputation(p *ops.LayoutPlan, copies int) *adminv2.LayoutStatistic
 }
 
 // countUnique counts the partitions of which a zone has any copy.
-func countUnique(zones []adminv2.ZoneStatistic, ring *layout.Ring, roles []control.Role) {
+func countUnique(zones []adminv2.ZoneStatistic, ring *layout.Ring, roles []catalog.Role) {
 	zoneOf := map[object.NodeID]string{}
 	for _, r := range roles {
 		zoneOf[r.Node] = r.Zone

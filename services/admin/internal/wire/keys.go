@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // DescribeKey writes a key as it is at now.
-func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool) adminv2.KeyInfo {
+func DescribeKey(v *control.View, k *catalog.Key, now time.Time, withSecret bool) adminv2.KeyInfo {
 	info := adminv2.KeyInfo{
 		AccessKeyID: k.ID, Name: k.Name, Created: k.Created, Expiration: k.Expiration, Expired: k.Expired(now),
 		Parent: k.Parent, Permissions: adminv2.KeyPerm{CreateBucket: k.AllowCreateBucket}, Buckets: []adminv2.KeyInfoBucket{},
@@ -50,7 +51,7 @@ func DescribeKey(v *control.View, k *control.Key, now time.Time, withSecret bool
 
 // within is what a key may do with a folder for which its policy was made; prefixes are those
 // of the policy.
-func within(k *control.Key, prefixes []string) *adminv2.BucketPerm {
+func within(k *catalog.Key, prefixes []string) *adminv2.BucketPerm {
 	if len(prefixes) == 0 {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 func parametersJSON(n int) *adminv2.LayoutParameters {
@@ -14,9 +14,9 @@ func parametersJSON(n int) *adminv2.LayoutParameters {
 }
 
 // DescribeLayout writes a layout and what is staged; both may be nil.
-func DescribeLayout(l *control.Layout, staged *control.StagedLayout) adminv2.ClusterLayout {
+func DescribeLayout(l *catalog.Layout, staged *catalog.StagedLayout) adminv2.ClusterLayout {
 	if l == nil {
-		l = &control.Layout{}
+		l = &catalog.Layout{}
 	}
 	out := adminv2.ClusterLayout{
 		Version: l.Version, Roles: []adminv2.LayoutRole{}, Parameters: parametersJSON(l.ZoneRedundancy), StagedRoleChanges: []adminv2.StagedRole{},

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // DescribeLimits lists the limits by zone.
-func DescribeLimits(l *control.Lines) []adminv2.ZoneLimit {
+func DescribeLimits(l *catalog.Lines) []adminv2.ZoneLimit {
 	all := []adminv2.ZoneLimit{}
 	if l != nil {
 		for _, zone := range slices.Sorted(maps.Keys(l.Zones)) {

@@ -4,13 +4,14 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
 
 // DescribeRemote tells of a target of replication, without its secret.
-func DescribeRemote(v *control.View, b *control.Bucket, r *control.Remote) adminv2.ReplicationTarget {
+func DescribeRemote(v *control.View, b *catalog.Bucket, r *catalog.Remote) adminv2.ReplicationTarget {
 	return adminv2.ReplicationTarget{
 		BucketID: adminv2.Bucket(b.ID), Aliases: append([]string{}, v.GlobalAliases(b.ID)...),
 		Name: r.Name, ARN: r.ARN(), URL: r.URL(), Region: r.Region, AccessKeyID: r.KeyID, Limit: r.Limit,
@@ -19,7 +20,7 @@ func DescribeRemote(v *control.View, b *control.Bucket, r *control.Remote) admin
 }
 
 // DescribeReplication tells how far a target is behind at a time.
-func DescribeReplication(v *control.View, b *control.Bucket, r *control.Remote, s *replication.Status, now time.Time) adminv2.ReplicationStatus {
+func DescribeReplication(v *control.View, b *catalog.Bucket, r *catalog.Remote, s *replication.Status, now time.Time) adminv2.ReplicationStatus {
 	out := adminv2.ReplicationStatus{
 		Target: DescribeRemote(v, b, r), Mode: string(s.Mode), Mutual: s.Mutual,
 		Waiting: s.Waiting.Changes, BehindBytes: s.Waiting.Bytes, BehindSeconds: int64(s.Behind(now).Seconds()),

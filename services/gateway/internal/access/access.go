@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -129,15 +130,15 @@ type Ask struct {
 type Directory interface {
 	// AsOf is the revision that it shows, and that of the last change in what the
 	// other methods answer; 0 for a directory without revisions.
-	AsOf() (revision, changed control.Revision)
-	Key(id string) *control.Key
-	Resolve(k *control.Key, name string) *control.Bucket
+	AsOf() (revision, changed catalog.Revision)
+	Key(id string) *catalog.Key
+	Resolve(k *catalog.Key, name string) *catalog.Bucket
 	BucketsOf(keyID, after string) iter.Seq[control.Named]
 	GlobalAliases(id object.BucketID) []string
 }
 
 // Key finds the valid access key called id.
-func Key(v Directory, id string, now time.Time) (*control.Key, error) {
+func Key(v Directory, id string, now time.Time) (*catalog.Key, error) {
 	k := v.Key(id)
 	if k == nil || k.Expired(now) {
 		return nil, fault.Wrap(fault.NotFound, ErrNoSuchKey, "access key %q", id)
@@ -148,7 +149,7 @@ func Key(v Directory, id string, now time.Time) (*control.Key, error) {
 // Bucket finds the bucket that somebody asks about, and checks that they may. k is
 // their key, nil for nobody. A bucket that does not exist is told apart from one that
 // they may not use, as S3 does.
-func Bucket(v Directory, k *control.Key, limit *policy.Document, ask *Ask) (*control.Bucket, error) {
+func Bucket(v Directory, k *catalog.Key, limit *policy.Document, ask *Ask) (*catalog.Bucket, error) {
 	b := v.Resolve(k, ask.Bucket)
 	if b == nil {
 		return nil, fault.Wrap(fault.NotFound, ErrNoSuchBucket, "bucket %q", ask.Bucket)
@@ -156,14 +157,14 @@ func Bucket(v Directory, k *control.Key, limit *policy.Document, ask *Ask) (*con
 	if !may(v, b, k, limit, ask) {
 		return nil, fault.New(fault.Denied, "Access Denied")
 	}
-	if ask.Need == Write && b.State != control.BucketActive {
+	if ask.Need == Write && b.State != catalog.BucketActive {
 		return nil, fault.Wrap(fault.Conflict, ErrBucketBusy, "bucket %q", ask.Bucket)
 	}
 	return b, nil
 }
 
 // may is the decision on all acts of a request.
-func may(v Directory, b *control.Bucket, k *control.Key, limit *policy.Document, ask *Ask) bool {
+func may(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Document, ask *Ask) bool {
 	names := namesOf(v, b, k, limit, ask.Bucket)
 	if !mayOne(b, k, limit, ask, &Act{ask.Need, ask.Action, ask.Key, ask.Facts}, names) {
 		return false
@@ -178,7 +179,7 @@ func may(v Directory, b *control.Bucket, k *control.Key, limit *policy.Document,
 
 // namesOf are the names that the policies of a key may have for a bucket: all that lead
 // the key there, for what is denied by one name must not be had by another.
-func namesOf(v Directory, b *control.Bucket, k *control.Key, limit *policy.Document, asked string) []string {
+func namesOf(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Document, asked string) []string {
 	if k == nil || k.Policy == nil && limit == nil {
 		return nil
 	}
@@ -186,7 +187,7 @@ func namesOf(v Directory, b *control.Bucket, k *control.Key, limit *policy.Docum
 }
 
 // Names are those by which k, which may be nil, gets to a bucket.
-func Names(v Directory, b *control.Bucket, k *control.Key, asked string) []string {
+func Names(v Directory, b *catalog.Bucket, k *catalog.Key, asked string) []string {
 	names := append(v.GlobalAliases(b.ID), b.ID.String(), b.ID.Long())
 	if k != nil {
 		for name, id := range k.Aliases {
@@ -205,7 +206,7 @@ func Names(v Directory, b *control.Bucket, k *control.Key, asked string) []strin
 // mayOne is the decision on one act: somebody may if their key's permission on the bucket,
 // their key's policy or the bucket's says so, and no policy says no. A temporary key may do
 // no more than its limit, besides.
-func mayOne(b *control.Bucket, k *control.Key, limit *policy.Document, ask *Ask, act *Act, names []string) bool {
+func mayOne(b *catalog.Bucket, k *catalog.Key, limit *policy.Document, ask *Ask, act *Act, names []string) bool {
 	restricted := b.PublicAccessBlock != nil && b.PublicAccessBlock.RestrictPublicBuckets
 	allowed := k != nil && allows(b.Keys[k.ID], act.Need) || ask.Site && b.Website != nil && !restricted || ask.Listed && listsCount(b) ||
 		len(b.ACL) > 0 && listsCount(b) && b.ACL.Gives(permissionFor(ask, act), k != nil)
@@ -257,12 +258,12 @@ func permissionFor(ask *Ask, act *Act) setting.Permission {
 }
 
 // listsCount reports whether access control lists can let somebody in.
-func listsCount(b *control.Bucket) bool {
+func listsCount(b *catalog.Bucket) bool {
 	block := b.PublicAccessBlock
 	return b.Ownership.HasACLs() && (block == nil || !block.IgnorePublicAcls && !block.RestrictPublicBuckets)
 }
 
-func allows(p control.Permission, need Need) bool {
+func allows(p catalog.Permission, need Need) bool {
 	switch need {
 	case Known:
 		return true

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -14,26 +15,26 @@ import (
 )
 
 type directory struct {
-	key    *control.Key
-	bucket *control.Bucket
+	key    *catalog.Key
+	bucket *catalog.Bucket
 	names  []string
 }
 
-func (d directory) Key(string) *control.Key                       { return d.key }
-func (d directory) Resolve(*control.Key, string) *control.Bucket  { return d.bucket }
-func (d directory) AsOf() (at, changed control.Revision)          { return 0, 0 }
+func (d directory) Key(string) *catalog.Key                       { return d.key }
+func (d directory) Resolve(*catalog.Key, string) *catalog.Bucket  { return d.bucket }
+func (d directory) AsOf() (at, changed catalog.Revision)          { return 0, 0 }
 func (d directory) GlobalAliases(object.BucketID) []string        { return slices.Clone(d.names) }
 func (d directory) BucketsOf(_, _ string) iter.Seq[control.Named] { return nil }
 
 func TestKey(t *testing.T) {
 	now := time.Now()
 	for name, c := range map[string]struct {
-		key *control.Key
+		key *catalog.Key
 		ok  bool
 	}{
-		"unknown": {nil, false}, "valid": {&control.Key{}, true},
-		"expires later": {&control.Key{Expiration: at(now.Add(time.Second))}, true},
-		"expires now":   {&control.Key{Expiration: at(now)}, false},
+		"unknown": {nil, false}, "valid": {&catalog.Key{}, true},
+		"expires later": {&catalog.Key{Expiration: at(now.Add(time.Second))}, true},
+		"expires now":   {&catalog.Key{Expiration: at(now)}, false},
 	} {
 		_, err := Key(directory{key: c.key}, "id", now)
 		if (err == nil) != c.ok || !c.ok && (!errors.Is(err, ErrNoSuchKey) || !fault.Is(err, fault.NotFound)) {
@@ -46,12 +47,12 @@ func at(t time.Time) *time.Time { return &t }
 
 func TestBucket(t *testing.T) {
 	const none = "000000"
-	k := &control.Key{ID: "k"}
-	for rights, p := range map[string]control.Permission{
+	k := &catalog.Key{ID: "k"}
+	for rights, p := range map[string]catalog.Permission{
 		none: {}, "011100": {Read: true}, "010010": {Write: true}, "011001": {Owner: true},
 		"011111": {Read: true, Write: true, Owner: true},
 	} {
-		b := &control.Bucket{Keys: map[string]control.Permission{"k": p}}
+		b := &catalog.Bucket{Keys: map[string]catalog.Permission{"k": p}}
 		if rights == none {
 			b.Keys = nil
 		}
@@ -62,7 +63,7 @@ func TestBucket(t *testing.T) {
 			}
 		}
 	}
-	all := &control.Bucket{State: control.BucketDeleting, Keys: map[string]control.Permission{"k": {Read: true, Write: true, Owner: true}}}
+	all := &catalog.Bucket{State: catalog.BucketDeleting, Keys: map[string]catalog.Permission{"k": {Read: true, Write: true, Owner: true}}}
 	if _, err := Bucket(directory{bucket: all}, k, nil, &Ask{Bucket: "b", Need: Write}); !errors.Is(err, ErrBucketBusy) {
 		t.Errorf("write while deleting: %v", err)
 	}
@@ -77,7 +78,7 @@ func TestBucket(t *testing.T) {
 // TestPoliciesMeanTheBucketNotTheName: what is denied by one name of a bucket is denied by
 // all, in the policies of a key and of a session.
 func TestPoliciesMeanTheBucketNotTheName(t *testing.T) {
-	b := &control.Bucket{ID: object.NewBucketID(), Keys: map[string]control.Permission{"k": control.AllPermissions}}
+	b := &catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"k": catalog.AllPermissions}}
 	v := directory{bucket: b, names: []string{"photos", "pictures"}}
 	all := []string{"mine", "photos", "pictures", b.ID.String(), b.ID.Long()}
 	document := func(effect, name string) *policy.Document {
@@ -88,7 +89,7 @@ func TestPoliciesMeanTheBucketNotTheName(t *testing.T) {
 		return d
 	}
 	for _, written := range append(all, "other") {
-		k := &control.Key{ID: "k", Aliases: map[string]object.BucketID{"mine": b.ID, "other": object.NewBucketID()}}
+		k := &catalog.Key{ID: "k", Aliases: map[string]object.BucketID{"mine": b.ID, "other": object.NewBucketID()}}
 		v.key = k
 		for _, asked := range all {
 			ask := &Ask{Bucket: asked, Need: Read, Action: "s3:GetObject", Key: "x"}

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -19,7 +19,7 @@ type Source struct {
 	View func() Directory
 	// Await returns once View shows a revision, or with ctx's error. Nil is for
 	// a directory without revisions, which nobody is ahead of.
-	Await func(ctx context.Context, revision control.Revision) error
+	Await func(ctx context.Context, revision catalog.Revision) error
 	// Fresh returns once View shows every change that was complete before the call.
 	// Errors: Unavailable. Nil is for a directory that always does.
 	Fresh func(ctx context.Context) error
@@ -38,7 +38,7 @@ type Admission struct {
 	now  func() time.Time
 	view Directory // by which it was given
 	who  Who
-	key  *control.Key // nil for nobody
+	key  *catalog.Key // nil for nobody
 	// grants are few, but those on objects that were asked for one by one.
 	grants []grant
 	seen   *policy.Seen
@@ -54,7 +54,7 @@ type grant struct {
 	id  object.BucketID
 	// bucket and names are what it rests on besides the key. As long as they are the same
 	// no policy is judged again.
-	bucket *control.Bucket
+	bucket *catalog.Bucket
 	names  []string
 }
 
@@ -62,9 +62,9 @@ var _ metaapi.Admission = (*Admission)(nil)
 
 // Admit lets somebody in by a view of from: who has a valid key, or nobody. The key is
 // nil then. Errors: those of Key.
-func (a *Admission) Admit(ctx context.Context, from Source, now func() time.Time, view Directory, who Who) (k *control.Key, err error) {
+func (a *Admission) Admit(ctx context.Context, from Source, now func() time.Time, view Directory, who Who) (k *catalog.Key, err error) {
 	if who.KeyID != "" {
-		if k, err = Decide(ctx, from, &view, func(v Directory) (*control.Key, error) { return Key(v, who.KeyID, now()) }); err != nil {
+		if k, err = Decide(ctx, from, &view, func(v Directory) (*catalog.Key, error) { return Key(v, who.KeyID, now()) }); err != nil {
 			return nil, err
 		}
 	}
@@ -93,9 +93,9 @@ func (a *Admission) Admit(ctx context.Context, from Source, now func() time.Time
 func (a *Admission) Limited() bool { return a.who.Limit != nil }
 
 // Bucket gives a right on a bucket, as function Bucket does.
-func (a *Admission) Bucket(ctx context.Context, ask Ask) (*control.Bucket, error) {
+func (a *Admission) Bucket(ctx context.Context, ask Ask) (*catalog.Bucket, error) {
 	ask.seen = a.seen
-	b, err := Decide(ctx, a.from, &a.view, func(v Directory) (*control.Bucket, error) { return Bucket(v, a.key, a.who.Limit, &ask) })
+	b, err := Decide(ctx, a.from, &a.view, func(v Directory) (*catalog.Bucket, error) { return Bucket(v, a.key, a.who.Limit, &ask) })
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (a *Admission) Bucket(ctx context.Context, ask Ask) (*control.Bucket, error
 	return b, nil
 }
 
-func (a *Admission) granted(ask Ask, b *control.Bucket) grant {
+func (a *Admission) granted(ask Ask, b *catalog.Bucket) grant {
 	return grant{ask: ask, id: b.ID, bucket: b, names: namesOf(a.view, b, a.key, a.who.Limit, ask.Bucket)}
 }
 
@@ -118,7 +118,7 @@ func (a *Admission) Object(ctx context.Context, acts ...Act) error {
 	}
 	one := a.grants[0].ask
 	one.Each, one.Need, one.Action, one.Key, one.Facts, one.Also = false, acts[0].Need, acts[0].Action, acts[0].Key, acts[0].Facts, acts[1:]
-	b, err := Decide(ctx, a.from, &a.view, func(v Directory) (*control.Bucket, error) { return Bucket(v, a.key, a.who.Limit, &one) })
+	b, err := Decide(ctx, a.from, &a.view, func(v Directory) (*catalog.Bucket, error) { return Bucket(v, a.key, a.who.Limit, &one) })
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (a *Admission) Settle() {
 
 // Current implements metaapi.Admission. What speaks against the admission is
 // Denied, and says what the edge would have said.
-func (a *Admission) Current(ctx context.Context, atLeast control.Revision) (control.Revision, error) {
+func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (catalog.Revision, error) {
 	v := a.from.View()
 	revision, changed := v.AsOf()
 	if revision < atLeast {
@@ -213,7 +213,7 @@ func (a *Admission) expired() bool {
 
 // check asks again for all that was given.
 func (a *Admission) check(v Directory) (err error) {
-	var k *control.Key
+	var k *catalog.Key
 	if a.key != nil {
 		if k, err = Key(v, a.key.ID, a.now()); err != nil {
 			return err
@@ -241,7 +241,7 @@ func (a *Admission) check(v Directory) (err error) {
 	return nil
 }
 
-func (a *Admission) checkOne(v Directory, k *control.Key, limit *policy.Document, g *grant) error {
+func (a *Admission) checkOne(v Directory, k *catalog.Key, limit *policy.Document, g *grant) error {
 	if b := v.Resolve(k, g.ask.Bucket); b != nil && b == g.bucket && k == a.key && limit == a.who.Limit && slices.Equal(g.names, namesOf(v, b, k, limit, g.ask.Bucket)) {
 		return nil
 	}

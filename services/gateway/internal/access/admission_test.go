@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -14,32 +15,32 @@ import (
 
 // state is control state at a revision; access was last changed at changed.
 type state struct {
-	revision, changed control.Revision
-	key               *control.Key
-	buckets           map[string]*control.Bucket
+	revision, changed catalog.Revision
+	key               *catalog.Key
+	buckets           map[string]*catalog.Bucket
 	looks             *int // how often a key was looked up
 }
 
-func (s state) AsOf() (revision, changed control.Revision)    { return s.revision, s.changed }
+func (s state) AsOf() (revision, changed catalog.Revision)    { return s.revision, s.changed }
 func (s state) GlobalAliases(object.BucketID) []string        { return nil }
 func (s state) BucketsOf(_, _ string) iter.Seq[control.Named] { return nil }
 
-func (s state) Key(string) *control.Key {
+func (s state) Key(string) *catalog.Key {
 	*s.looks++
 	return s.key
 }
 
-func (s state) Resolve(_ *control.Key, name string) *control.Bucket { return s.buckets[name] }
+func (s state) Resolve(_ *catalog.Key, name string) *catalog.Bucket { return s.buckets[name] }
 
 // letIn is a request that writes to "to" and reads "from", let in at revision 5,
 // and the state that it is judged by later.
 func letIn(t *testing.T) (a *Admission, now *state) {
 	t.Helper()
-	bucket := func(p control.Permission) *control.Bucket {
-		return &control.Bucket{ID: object.NewBucketID(), Keys: map[string]control.Permission{"k": p}}
+	bucket := func(p catalog.Permission) *catalog.Bucket {
+		return &catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"k": p}}
 	}
-	now = &state{revision: 5, changed: 3, key: &control.Key{ID: "k", Secret: "s"}, looks: new(int), buckets: map[string]*control.Bucket{
-		"to": bucket(control.Permission{Write: true}), "from": bucket(control.Permission{Read: true}),
+	now = &state{revision: 5, changed: 3, key: &catalog.Key{ID: "k", Secret: "s"}, looks: new(int), buckets: map[string]*catalog.Bucket{
+		"to": bucket(catalog.Permission{Write: true}), "from": bucket(catalog.Permission{Read: true}),
 	}}
 	a = new(Admission)
 	if _, err := a.Admit(t.Context(), Source{View: func() Directory { return *now }}, time.Now, *now, Who{KeyID: "k"}); err != nil {
@@ -63,7 +64,7 @@ func TestAdmissionHolds(t *testing.T) {
 		{9, 9, 0}, // which need not be found out again
 		{2, 1, 1}, // the control state was made anew
 	} {
-		now.revision, now.changed = control.Revision(s.revision), control.Revision(s.changed)
+		now.revision, now.changed = catalog.Revision(s.revision), catalog.Revision(s.changed)
 		got, err := a.Current(t.Context(), 0)
 		if err != nil || got != now.revision || *now.looks-looks != s.looks {
 			t.Errorf("%+v: %d, %v after %d looks", s, got, err, *now.looks-looks)
@@ -79,11 +80,11 @@ func TestAdmissionEnds(t *testing.T) {
 		want   error // nil: of its kind only
 	}{
 		"key deleted":     {func(s *state) { s.key = nil }, ErrNoSuchKey},
-		"key expired":     {func(s *state) { s.key = &control.Key{ID: "k", Secret: "s", Expiration: &past} }, ErrNoSuchKey},
-		"another secret":  {func(s *state) { s.key = &control.Key{ID: "k", Secret: "other"} }, nil},
+		"key expired":     {func(s *state) { s.key = &catalog.Key{ID: "k", Secret: "s", Expiration: &past} }, ErrNoSuchKey},
+		"another secret":  {func(s *state) { s.key = &catalog.Key{ID: "k", Secret: "other"} }, nil},
 		"may not write":   {func(s *state) { s.buckets["to"].Keys = nil }, nil},
 		"may not read":    {func(s *state) { s.buckets["from"].Keys = nil }, nil},
-		"being deleted":   {func(s *state) { s.buckets["to"].State = control.BucketDeleting }, ErrBucketBusy},
+		"being deleted":   {func(s *state) { s.buckets["to"].State = catalog.BucketDeleting }, ErrBucketBusy},
 		"bucket is gone":  {func(s *state) { delete(s.buckets, "from") }, ErrNoSuchBucket},
 		"another's name":  {func(s *state) { s.buckets["to"].ID = object.NewBucketID() }, ErrNoSuchBucket},
 		"another bucket":  {func(s *state) { s.buckets["to"] = s.buckets["from"] }, nil},
@@ -104,7 +105,7 @@ func TestAdmissionEnds(t *testing.T) {
 
 func TestAdmissionWaits(t *testing.T) {
 	a, now := letIn(t)
-	a.from.Await = func(ctx context.Context, revision control.Revision) error {
+	a.from.Await = func(ctx context.Context, revision catalog.Revision) error {
 		if revision > 6 {
 			return context.DeadlineExceeded
 		}
@@ -120,7 +121,7 @@ func TestAdmissionWaits(t *testing.T) {
 }
 
 func BenchmarkCurrent(b *testing.B) {
-	now := state{revision: 5, changed: 3, key: &control.Key{ID: "k"}, looks: new(int)}
+	now := state{revision: 5, changed: 3, key: &catalog.Key{ID: "k"}, looks: new(int)}
 	var view Directory = now
 	from := Source{View: func() Directory { return view }}
 	b.ReportAllocs()
@@ -139,7 +140,7 @@ func BenchmarkCurrent(b *testing.B) {
 func TestExpiryEndsWhatRuns(t *testing.T) {
 	now, view := time.Now(), state{revision: 5, changed: 3, looks: new(int)}
 	end := now.Add(time.Minute)
-	view.key = &control.Key{ID: "k", Secret: "s", Expiration: &end}
+	view.key = &catalog.Key{ID: "k", Secret: "s", Expiration: &end}
 	var a Admission
 	if _, err := a.Admit(t.Context(), Source{View: func() Directory { return view }}, func() time.Time { return now }, view, Who{KeyID: "k"}); err != nil {
 		t.Fatal(err)
@@ -158,8 +159,8 @@ func TestExpiryEndsWhatRuns(t *testing.T) {
 func TestNoWantsProof(t *testing.T) {
 	id := object.NewBucketID()
 	old := state{revision: 5, changed: 3, looks: new(int)}
-	newer := state{revision: 7, changed: 7, looks: new(int), key: &control.Key{ID: "k", Secret: "s"}, buckets: map[string]*control.Bucket{
-		"new": {ID: id, Keys: map[string]control.Permission{"k": {Read: true}}},
+	newer := state{revision: 7, changed: 7, looks: new(int), key: &catalog.Key{ID: "k", Secret: "s"}, buckets: map[string]*catalog.Bucket{
+		"new": {ID: id, Keys: map[string]catalog.Permission{"k": {Read: true}}},
 	}}
 	view, asked, failing := old, 0, error(nil)
 	from := Source{View: func() Directory { return view }, Fresh: func(context.Context) error {
@@ -193,7 +194,7 @@ func TestNoWantsProof(t *testing.T) {
 // TestRenewalLetsRequestsGoOn: what rests on the old secret of a key ends with that secret,
 // which no change of the control state says, and what rests on the new one goes on.
 func TestRenewalLetsRequestsGoOn(t *testing.T) {
-	now, view := time.Now(), state{revision: 5, changed: 3, looks: new(int), key: &control.Key{ID: "k", Secret: "old"}}
+	now, view := time.Now(), state{revision: 5, changed: 3, looks: new(int), key: &catalog.Key{ID: "k", Secret: "old"}}
 	from := Source{View: func() Directory { return view }}
 	admit := func(secret string) *Admission {
 		a := new(Admission)
@@ -205,7 +206,7 @@ func TestRenewalLetsRequestsGoOn(t *testing.T) {
 	before := admit("old")
 	end := now.Add(time.Minute)
 	view.revision, view.changed = 7, 7
-	view.key = &control.Key{ID: "k", Secret: "new", Former: &control.FormerSecret{Secret: "old", Until: end}}
+	view.key = &catalog.Key{ID: "k", Secret: "new", Former: &catalog.FormerSecret{Secret: "old", Until: end}}
 	all := map[string]*Admission{"begun before": before, "old": admit("old"), "new": admit("new")}
 	for name, a := range all {
 		if _, err := a.Current(t.Context(), 0); err != nil {

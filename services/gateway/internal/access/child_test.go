@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -13,10 +13,10 @@ import (
 // family is a directory with several keys.
 type family struct {
 	directory
-	keys map[string]*control.Key
+	keys map[string]*catalog.Key
 }
 
-func (f family) Key(id string) *control.Key { return f.keys[id] }
+func (f family) Key(id string) *catalog.Key { return f.keys[id] }
 
 func allow(t *testing.T, actions string) *policy.Document {
 	t.Helper()
@@ -29,16 +29,16 @@ func allow(t *testing.T, actions string) *policy.Document {
 
 // TestPoliciesThatGiveAll: only one that was attached in MinIO's way gives what is for owners.
 func TestPoliciesThatGiveAll(t *testing.T) {
-	b := &control.Bucket{ID: object.NewBucketID()}
+	b := &catalog.Bucket{ID: object.NewBucketID()}
 	ask := &Ask{Bucket: "photos", Need: Own, Action: "s3:PutBucketPolicy"}
 	for _, joined := range []bool{false, true} {
-		k := &control.Key{ID: "app", Policy: allow(t, `"s3:*"`), Account: &control.Account{Joined: joined}}
+		k := &catalog.Key{ID: "app", Policy: allow(t, `"s3:*"`), Account: &catalog.Account{Joined: joined}}
 		if _, err := Bucket(directory{key: k, bucket: b, names: []string{"photos"}}, k, nil, ask); (err == nil) != joined {
 			t.Errorf("joined %t: %v", joined, err)
 		}
 	}
 	b.Policy = allow(t, `"s3:*"`) // the bucket's own policy does not count for that
-	k := &control.Key{ID: "app", Account: &control.Account{Joined: true}}
+	k := &catalog.Key{ID: "app", Account: &catalog.Account{Joined: true}}
 	if _, err := Bucket(directory{key: k, bucket: b}, k, nil, ask); !fault.Is(err, fault.Denied) {
 		t.Errorf("by the policy of the bucket: %v", err)
 	}
@@ -47,10 +47,10 @@ func TestPoliciesThatGiveAll(t *testing.T) {
 // TestChildren: a key that acts as another may what that one may, within its own policy, and
 // as long as both are there and as they were.
 func TestChildren(t *testing.T) {
-	b := &control.Bucket{ID: object.NewBucketID(), Keys: map[string]control.Permission{"app": control.AllPermissions}}
+	b := &catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"app": catalog.AllPermissions}}
 	now := time.Now()
-	child := control.Key{ID: "ci", Secret: "s", Parent: "app", Policy: allow(t, `"s3:GetObject"`)}
-	v := family{directory{bucket: b, names: []string{"photos"}}, map[string]*control.Key{"app": {ID: "app", Secret: "p"}, "ci": &child}}
+	child := catalog.Key{ID: "ci", Secret: "s", Parent: "app", Policy: allow(t, `"s3:GetObject"`)}
+	v := family{directory{bucket: b, names: []string{"photos"}}, map[string]*catalog.Key{"app": {ID: "app", Secret: "p"}, "ci": &child}}
 	from := Source{View: func() Directory { return v }}
 	who := Who{KeyID: "app", Child: Child{"ci", "s"}}
 	var a Admission
@@ -66,11 +66,11 @@ func TestChildren(t *testing.T) {
 	if err := a.check(v); err != nil {
 		t.Error(err)
 	}
-	for name, change := range map[string]func(k *control.Key){
-		"another secret": func(k *control.Key) { k.Secret = "t" },
-		"another parent": func(k *control.Key) { k.Parent = "eve" },
-		"it has expired": func(k *control.Key) { k.Expiration = &now },
-		"another limit":  func(k *control.Key) { k.Policy = allow(t, `"s3:ListBucket"`) },
+	for name, change := range map[string]func(k *catalog.Key){
+		"another secret": func(k *catalog.Key) { k.Secret = "t" },
+		"another parent": func(k *catalog.Key) { k.Parent = "eve" },
+		"it has expired": func(k *catalog.Key) { k.Expiration = &now },
+		"another limit":  func(k *catalog.Key) { k.Policy = allow(t, `"s3:ListBucket"`) },
 	} {
 		changed := child
 		change(&changed)

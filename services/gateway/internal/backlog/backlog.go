@@ -1,6 +1,6 @@
 // Package backlog seals what was stored before the cluster had its keyring: objects with all their
 // versions, their tags, and K2V items. The control state says which gateway does so, and how far
-// the work had come (control.Backlog). Each piece is replaced by compare-and-set, so two gateways
+// the work had come (catalog.Backlog). Each piece is replaced by compare-and-set, so two gateways
 // at once do no harm, and a crash costs only time.
 package backlog
 
@@ -15,6 +15,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -88,7 +89,7 @@ func (w *Worker) Run(ctx context.Context) error {
 }
 
 // ordered returns the order to work on the present round, nil if there is none.
-func (w *Worker) ordered() *control.Backlog {
+func (w *Worker) ordered() *catalog.Backlog {
 	v := w.View()
 	b := v.Backlog
 	if b == nil || b.Gateway != w.Self || b.Paused || b.Progress.Round != w.at.Round || !v.Seals().Begun() {

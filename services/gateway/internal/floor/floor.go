@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -44,32 +45,32 @@ func Serve(ctx context.Context, ln net.Listener, o Options) error {
 
 // directory knows one key and one bucket.
 type directory struct {
-	key    control.Key
-	bucket control.Bucket
+	key    catalog.Key
+	bucket catalog.Bucket
 	name   string
 }
 
 func newDirectory(o Options) *directory {
 	return &directory{
-		key: control.Key{ID: o.AccessKey, Secret: o.SecretKey},
-		bucket: control.Bucket{
+		key: catalog.Key{ID: o.AccessKey, Secret: o.SecretKey},
+		bucket: catalog.Bucket{
 			ID: object.NewBucketID(), Created: time.Now(),
-			Keys: map[string]control.Permission{o.AccessKey: {Read: true, Write: true, Owner: true}},
+			Keys: map[string]catalog.Permission{o.AccessKey: {Read: true, Write: true, Owner: true}},
 		},
 		name: o.Bucket,
 	}
 }
 
-func (d *directory) AsOf() (revision, changed control.Revision) { return 0, 0 }
+func (d *directory) AsOf() (revision, changed catalog.Revision) { return 0, 0 }
 
-func (d *directory) Key(id string) *control.Key {
+func (d *directory) Key(id string) *catalog.Key {
 	if id != d.key.ID {
 		return nil
 	}
 	return &d.key
 }
 
-func (d *directory) Resolve(_ *control.Key, name string) *control.Bucket {
+func (d *directory) Resolve(_ *catalog.Key, name string) *catalog.Bucket {
 	if name != d.name {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
@@ -75,8 +75,8 @@ type call struct {
 	query   url.Values
 	headers sigv4.Headers
 	id      *sigv4.Identity
-	caller  *control.Key
-	at      *control.Bucket
+	caller  *catalog.Key
+	at      *catalog.Bucket
 	memory  *items.Memory
 	facts   *webapi.Facts
 	// admission is by what right the request is served; polls keep it.

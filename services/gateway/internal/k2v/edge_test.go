@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/k2v"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -40,41 +41,41 @@ const (
 )
 
 var (
-	owner  = control.Key{ID: "GKOWNER00001", Secret: "owner-secret"}
-	reader = control.Key{ID: "GKREADER0001", Secret: "reader-secret"}
-	writer = control.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
+	owner  = catalog.Key{ID: "GKOWNER00001", Secret: "owner-secret"}
+	reader = catalog.Key{ID: "GKREADER0001", Secret: "reader-secret"}
+	writer = catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
 )
 
 // directory is control state that a test can change.
 type directory struct {
 	mu       sync.Mutex
-	keys     map[string]*control.Key
-	bucket   control.Bucket
-	revision control.Revision
+	keys     map[string]*catalog.Key
+	bucket   catalog.Bucket
+	revision catalog.Revision
 }
 
 func newDirectory() *directory {
 	return &directory{
-		keys: map[string]*control.Key{owner.ID: &owner, reader.ID: &reader, writer.ID: &writer},
-		bucket: control.Bucket{ID: object.NewBucketID(), Keys: map[string]control.Permission{
+		keys: map[string]*catalog.Key{owner.ID: &owner, reader.ID: &reader, writer.ID: &writer},
+		bucket: catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{
 			owner.ID: {Read: true, Write: true, Owner: true}, reader.ID: {Read: true}, writer.ID: {Write: true},
 		}},
 	}
 }
 
-func (d *directory) AsOf() (revision, changed control.Revision) {
+func (d *directory) AsOf() (revision, changed catalog.Revision) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.revision, d.revision
 }
 
-func (d *directory) Key(id string) *control.Key {
+func (d *directory) Key(id string) *catalog.Key {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.keys[id]
 }
 
-func (d *directory) Resolve(_ *control.Key, name string) *control.Bucket {
+func (d *directory) Resolve(_ *catalog.Key, name string) *catalog.Bucket {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if name != bucket {
@@ -197,7 +198,7 @@ func (r reply) code(t *testing.T) string {
 }
 
 // request signs one request. head is "METHOD target"; headers are "Name: value".
-func (e *edge) request(k control.Key, service, head, body string, headers ...string) *http.Request {
+func (e *edge) request(k catalog.Key, service, head, body string, headers ...string) *http.Request {
 	e.t.Helper()
 	method, target, _ := strings.Cut(head, " ")
 	r, err := http.NewRequest(method, "http://"+e.addr+target, strings.NewReader(body))

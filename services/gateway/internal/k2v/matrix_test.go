@@ -5,14 +5,14 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // TestWhoMayDoWhat tries every operation as everybody, with and without policies of the
 // bucket.
 func TestWhoMayDoWhat(t *testing.T) {
-	nobody := control.Key{ID: "GKNOBODY0001", Secret: "nobody-secret"}
+	nobody := catalog.Key{ID: "GKNOBODY0001", Secret: "nobody-secret"}
 	operations := []struct {
 		head, body string
 		writes     bool
@@ -40,7 +40,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 			e.dir.bucket.Policy = doc
 		}
 		for _, o := range operations {
-			for name, k := range map[string]control.Key{"owner": owner, "reader": reader, "writer": writer, "another key": nobody, "an unknown key": {ID: "GKUNKNOWN001", Secret: "x"}} {
+			for name, k := range map[string]catalog.Key{"owner": owner, "reader": reader, "writer": writer, "another key": nobody, "an unknown key": {ID: "GKUNKNOWN001", Secret: "x"}} {
 				p := e.dir.bucket.Keys[k.ID]
 				want := (o.writes && p.Write || !o.writes && p.Read || state == "allow" && e.dir.keys[k.ID] != nil) && state != "deny"
 				got, err := e.send(e.request(k, "k2v", o.head, o.body))

@@ -6,7 +6,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // cors is what lets pages of other origins see the answer, if the bucket has a rule
@@ -14,7 +14,7 @@ import (
 func (c *call) cors() []httpd.Field {
 	b := c.at
 	if b == nil { // not admitted: the one that the name stands for
-		var k *control.Key
+		var k *catalog.Key
 		if c.id != nil {
 			k = c.view.Key(c.id.KeyID)
 		}

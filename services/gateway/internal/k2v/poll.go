@@ -17,7 +17,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
@@ -120,8 +120,8 @@ type poller struct {
 	request, signer, bucketName, partition string
 	temporary                              bool
 	address                                netip.Addr
-	key                                    *control.Key
-	bucket                                 *control.Bucket
+	key                                    *catalog.Key
+	bucket                                 *catalog.Bucket
 }
 
 func pollerOf(a webapi.About) poller {

@@ -16,7 +16,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // parked waits until n requests wait.
@@ -387,7 +387,7 @@ func TestPollsOfAnExpiredKey(t *testing.T) {
 	ct := e.do("GET"+item, "").token()
 	soon := time.Now().Add(5 * time.Minute)
 	e.dir.mu.Lock()
-	e.dir.keys[reader.ID] = &control.Key{ID: reader.ID, Secret: reader.Secret, Expiration: &soon}
+	e.dir.keys[reader.ID] = &catalog.Key{ID: reader.ID, Secret: reader.Secret, Expiration: &soon}
 	e.dir.mu.Unlock()
 	polls := map[string]*http.Request{
 		"of an item": e.request(reader, "k2v", "GET"+item+"&timeout=100&causality_token="+ct, ""),

@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -157,7 +157,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 
 // administrator finds out who signed a request, and lets in only who administrates: neither
 // with a link nor with a temporary key, nor with one that a policy limits.
-func (a *API) administrator(ctx context.Context, id *sigv4.Identity) (*control.Key, error) {
+func (a *API) administrator(ctx context.Context, id *sigv4.Identity) (*catalog.Key, error) {
 	who, err := a.Who(id)
 	if err != nil {
 		return nil, err

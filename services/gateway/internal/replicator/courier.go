@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
@@ -35,7 +35,7 @@ type courier struct {
 
 // order is what the control state says about a target.
 type order struct {
-	remote control.Remote
+	remote catalog.Remote
 	rules  setting.Replication
 	// versions says that the bucket has versions.
 	versions bool

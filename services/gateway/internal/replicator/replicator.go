@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
@@ -33,8 +33,8 @@ type Source interface {
 
 // Directory is the control state: see control.View.
 type Directory interface {
-	Bucket(object.BucketID) *control.Bucket
-	Replicated() []*control.Bucket
+	Bucket(object.BucketID) *catalog.Bucket
+	Replicated() []*catalog.Bucket
 	GlobalAliases(object.BucketID) []string
 	CheckSecret(secret string) error
 }

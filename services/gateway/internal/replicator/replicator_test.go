@@ -21,7 +21,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/allowance"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -84,10 +84,10 @@ func (s *shelf) holds() (keys string, puts int) {
 }
 
 // directory is a control state of one bucket.
-type directory struct{ b *control.Bucket }
+type directory struct{ b *catalog.Bucket }
 
-func (d directory) Bucket(object.BucketID) *control.Bucket { return d.b }
-func (d directory) Replicated() []*control.Bucket          { return []*control.Bucket{d.b} }
+func (d directory) Bucket(object.BucketID) *catalog.Bucket { return d.b }
+func (d directory) Replicated() []*catalog.Bucket          { return []*catalog.Bucket{d.b} }
 func (directory) CheckSecret(string) error                 { return nil }
 func (directory) GlobalAliases(object.BucketID) []string   { return []string{"photos"} }
 
@@ -96,7 +96,7 @@ type rig struct {
 	t      *testing.T
 	rows   metaapi.Rows
 	blocks *blocktest.Store
-	bucket atomic.Pointer[control.Bucket]
+	bucket atomic.Pointer[catalog.Bucket]
 	route  replication.Route
 	shelf  *shelf
 }
@@ -107,8 +107,8 @@ func newRig(t *testing.T) *rig {
 	g := &rig{t: t, rows: metatest.NewRows(), blocks: blocktest.NewStore(), shelf: &shelf{objects: map[string]shelved{}}}
 	server := httptest.NewServer(g.shelf)
 	t.Cleanup(server.Close)
-	r := control.Remote{ID: replication.NewID(nil), Name: "shelf", Endpoint: server.URL, Bucket: "copy", KeyID: "id", Secret: "secret", Round: 1}
-	b := &control.Bucket{ID: object.NewBucketID(), Remotes: []control.Remote{r}}
+	r := catalog.Remote{ID: replication.NewID(nil), Name: "shelf", Endpoint: server.URL, Bucket: "copy", KeyID: "id", Secret: "secret", Round: 1}
+	b := &catalog.Bucket{ID: object.NewBucketID(), Remotes: []catalog.Remote{r}}
 	b.Replication = setting.Replication{{ID: "all", Destination: r.ARN()}}
 	g.bucket.Store(b)
 	g.route = replication.Route{Rows: g.rows, Bucket: b.ID, Target: r.ID}
@@ -331,7 +331,7 @@ func TestARemovedTargetLeavesNoRows(t *testing.T) {
 	}
 	couriers := func() int { r.mu.Lock(); defer r.mu.Unlock(); return len(r.couriers) }
 	g.await("a courier", func() bool { return couriers() == 1 })
-	g.bucket.Store(&control.Bucket{ID: g.route.Bucket})
+	g.bucket.Store(&catalog.Bucket{ID: g.route.Bucket})
 	g.await("no courier", func() bool { return couriers() == 0 })
 	for _, q := range []*outbox.Queue{g.route.Waiting(), g.route.Refused()} {
 		page, err := g.rows.Scan(t.Context(), metaapi.Range{Table: metaapi.OutboxOf(q.Reader), Bucket: q.Bucket, Limit: 10})
@@ -347,7 +347,7 @@ func TestTransfersShareTheRateOfTheHour(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := newShift(&courier{r: New(Options{})}, &order{remote: control.Remote{Limit: allowance.Line{Send: rate}}}, replication.State{})
+		s := newShift(&courier{r: New(Options{})}, &order{remote: catalog.Remote{Limit: allowance.Line{Send: rate}}}, replication.State{})
 		for _, want := range []time.Duration{4 * time.Second, 400 * time.Millisecond, 0} {
 			began := time.Now()
 			var sending sync.WaitGroup

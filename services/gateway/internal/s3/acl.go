@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -136,7 +136,7 @@ func (a *API) aclHeaders(headers sigv4.Headers) (list acl, given bool, err error
 
 // admits judges a list for something in a bucket, nil for one that is being made. Lists
 // count only where the bucket's ownership says so.
-func (l acl) admits(b *control.Bucket) error {
+func (l acl) admits(b *catalog.Bucket) error {
 	switch {
 	case l.plain():
 		return nil
@@ -154,7 +154,7 @@ func (l acl) admits(b *control.Bucket) error {
 
 // judging is the bucket by whose ownership the access control list of a new bucket is judged;
 // nil for other operations without a bucket.
-func (a *API) judging(r *request) *control.Bucket {
+func (a *API) judging(r *request) *catalog.Bucket {
 	if r.route.op != "CreateBucket" {
 		return nil
 	}
@@ -162,11 +162,11 @@ func (a *API) judging(r *request) *control.Bucket {
 	if err != nil { // which the operation reports
 		return nil
 	}
-	return &control.Bucket{Settings: setting.Settings{Ownership: owned}}
+	return &catalog.Bucket{Settings: setting.Settings{Ownership: owned}}
 }
 
 // refuseACL refuses headers that would let others in where they may not.
-func (a *API) refuseACL(b *control.Bucket, headers sigv4.Headers) error {
+func (a *API) refuseACL(b *catalog.Bucket, headers sigv4.Headers) error {
 	list, _, err := a.aclHeaders(headers)
 	if err != nil {
 		return err

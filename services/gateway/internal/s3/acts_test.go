@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/session"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -24,7 +24,7 @@ func denied(t *testing.T, e *edge, statement string, do func(t *testing.T, send 
 	document := func(statements ...string) string {
 		return `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`
 	}
-	signed := func(k control.Key, more ...string) sender {
+	signed := func(k catalog.Key, more ...string) sender {
 		return func(method, target, body string, header ...string) *answer {
 			return e.request(k, method, target, []byte(body), append(header, more...)...)
 		}
@@ -34,7 +34,7 @@ func denied(t *testing.T, e *edge, statement string, do func(t *testing.T, send 
 		if err != nil {
 			t.Fatal(err)
 		}
-		k := control.Key{ID: "GKDENIED0001", Secret: "denied", Policy: doc}
+		k := catalog.Key{ID: "GKDENIED0001", Secret: "denied", Policy: doc}
 		e.dir.keys[k.ID] = &k
 		do(t, signed(k))
 	})
@@ -48,7 +48,7 @@ func denied(t *testing.T, e *edge, statement string, do func(t *testing.T, send 
 		if err != nil {
 			t.Fatal(err)
 		}
-		do(t, signed(control.Key{ID: c.KeyID, Secret: c.Secret}, "X-Amz-Security-Token", c.Token))
+		do(t, signed(catalog.Key{ID: c.KeyID, Secret: c.Secret}, "X-Amz-Security-Token", c.Token))
 	})
 }
 
@@ -102,7 +102,7 @@ func TestFolderKeysKeepHolds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	folder := control.Key{ID: "GKFOLDER0001", Secret: "f", Policy: doc}
+	folder := catalog.Key{ID: "GKFOLDER0001", Secret: "f", Policy: doc}
 	e.dir.keys[folder.ID] = &folder
 	e.wants("upload", e.request(folder, http.MethodPut, "/photos/in/a", []byte("v"), "Content-MD5", "njZp0ZtnW9VwWP1GZCBdKg=="), http.StatusOK)
 	for _, status := range []string{"ON", "OFF"} {
@@ -281,7 +281,7 @@ func TestLimitsOfTheService(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k := control.Key{ID: fmt.Sprintf("GKLIMITED%03d", len(e.dir.keys)), Secret: "l", Policy: doc, AllowCreateBucket: true}
+		k := catalog.Key{ID: fmt.Sprintf("GKLIMITED%03d", len(e.dir.keys)), Secret: "l", Policy: doc, AllowCreateBucket: true}
 		e.dir.keys[k.ID] = &k
 		return func(method, target, body string, header ...string) *answer {
 			return e.request(k, method, target, []byte(body), header...)
@@ -293,7 +293,7 @@ func TestLimitsOfTheService(t *testing.T) {
 			t.Fatal(err)
 		}
 		return func(method, target, body string, header ...string) *answer {
-			return e.request(control.Key{ID: c.KeyID, Secret: c.Secret}, method, target, []byte(body), append(header, "X-Amz-Security-Token", c.Token)...)
+			return e.request(catalog.Key{ID: c.KeyID, Secret: c.Secret}, method, target, []byte(body), append(header, "X-Amz-Security-Token", c.Token)...)
 		}
 	}
 	list, lock := way{http.MethodGet, "/", "", nil}, []string{"X-Amz-Bucket-Object-Lock-Enabled", "true"}

@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/watch"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // Limits of S3, in bytes.
@@ -63,7 +63,7 @@ type API struct {
 	Options
 	verifier sigv4.Verifier
 	// shared stands for buckets without CORS rules; nil if no page may use them.
-	shared *control.Bucket
+	shared *catalog.Bucket
 }
 
 // New makes the API.
@@ -94,7 +94,7 @@ func (a *API) exchange(ctx context.Context, r *httpd.Request) *exchange {
 
 // named is the bucket that the request names, also for a caller who was not let in; nil
 // if there is none.
-func (x *exchange) named() *control.Bucket {
+func (x *exchange) named() *catalog.Bucket {
 	switch {
 	case x.call != nil:
 		return x.call.bucket

@@ -11,7 +11,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
@@ -133,7 +133,7 @@ func locks(t *testing.T) (e *edge, writes func(method, target string, body []byt
 	e = start(t, versioned())
 	e.wants("a bucket with locks", e.request(owner, "PUT", "/locked", nil, "X-Amz-Bucket-Object-Lock-Enabled", "true"), 200)
 	e.dir.mu.Lock()
-	e.dir.buckets["locked"].Keys[reader.ID] = control.Permission{Read: true, Write: true}
+	e.dir.buckets["locked"].Keys[reader.ID] = catalog.Permission{Read: true, Write: true}
 	e.dir.mu.Unlock()
 	return e, func(method, target string, body []byte, header ...string) *answer {
 		return e.request(reader, method, target, body, header...)
@@ -234,7 +234,7 @@ func TestPoliciesAskForTags(t *testing.T) {
 	b := *e.dir.buckets[bucket]
 	b.Policy = doc
 	b.Keys = maps.Clone(b.Keys)
-	b.Keys[reader.ID] = control.Permission{Read: true, Write: true}
+	b.Keys[reader.ID] = catalog.Permission{Read: true, Write: true}
 	e.dir.put(bucket, b)
 	e.wants("read what is open", e.request(reader, "GET", "/photos/open", nil), 200)
 	e.request(reader, "GET", "/photos/secret", nil).want(t, "read a secret", 403, "AccessDenied")

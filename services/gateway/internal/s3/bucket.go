@@ -9,7 +9,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -127,7 +127,7 @@ func (a *API) createBucket(c *caller) (*httpd.Response, error) {
 			region = conf.LocationConstraint
 		}
 	}
-	if control.ValidBucketName(c.at.bucket) != nil {
+	if catalog.ValidBucketName(c.at.bucket) != nil {
 		return nil, fail(invalidBucketName, "")
 	}
 	owned, err := a.ownership(c.request)

@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
@@ -21,7 +21,7 @@ type caller struct {
 	api      *API
 	identity *sigv4.Identity
 	// key is nil for a request without a signature.
-	key *control.Key
+	key *catalog.Key
 	// admission is the right by which the request is served; ctx carries it.
 	admission access.Admission
 	// facts are the values of condition keys that every API has.
@@ -46,7 +46,7 @@ type caller struct {
 // with a call.
 type call struct {
 	*caller
-	bucket *control.Bucket
+	bucket *catalog.Bucket
 	// listed says that only the object's own access control list can let the caller in.
 	listed bool
 	// stale says whether the answer may be old; nil where it must not be.

@@ -11,13 +11,13 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 // folderKey may use what begins with in/ in the bucket, by a policy.
-var folderKey = control.Key{ID: "GKFOLDER0001", Secret: "folder-secret", Policy: parsePolicy(`{"Version":"2012-10-17","Statement":[
+var folderKey = catalog.Key{ID: "GKFOLDER0001", Secret: "folder-secret", Policy: parsePolicy(`{"Version":"2012-10-17","Statement":[
 	{"Effect":"Allow","Action":"s3:HeadBucket","Resource":"arn:aws:s3:::photos"},
 	{"Effect":"Allow","Action":"s3:ListBucket","Resource":"arn:aws:s3:::photos","Condition":{"StringLike":{"s3:prefix":"in/*"}}},
 	{"Effect":"Allow","Action":["s3:GetObject","s3:PutObject"],"Resource":"arn:aws:s3:::photos/in/*"}]}`)}
@@ -33,15 +33,15 @@ func parsePolicy(text string) *policy.Document {
 // TestKeysThatMayMakeNoBuckets: rclone asks for the bucket before it writes to it.
 func TestKeysThatMayMakeNoBuckets(t *testing.T) {
 	e := start(t, setup{})
-	writer := control.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
+	writer := catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
 	e.dir.keys[writer.ID], e.dir.keys[folderKey.ID] = &writer, &folderKey
-	if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *control.Bucket) {
-		b.Keys = map[string]control.Permission{owner.ID: control.AllPermissions, reader.ID: {Read: true}, writer.ID: {Read: true, Write: true}}
+	if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *catalog.Bucket) {
+		b.Keys = map[string]catalog.Permission{owner.ID: catalog.AllPermissions, reader.ID: {Read: true}, writer.ID: {Read: true, Write: true}}
 	}); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		key        control.Key
+		key        catalog.Key
 		name, code string
 	}{
 		{writer, bucket, "none"}, {folderKey, bucket, "none"}, {owner, bucket, "none"},
@@ -58,7 +58,7 @@ func TestKeysThatMayMakeNoBuckets(t *testing.T) {
 // its hash proves that as a checksum does.
 func TestUploadsToALockedBucket(t *testing.T) {
 	e := start(t, setup{})
-	if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *control.Bucket) {
+	if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *catalog.Bucket) {
 		b.Versioning, b.ObjectLock = setting.Enabled, &setting.ObjectLock{Default: &setting.Retention{Mode: setting.Governance, Days: new(int32(1))}}
 	}); err != nil {
 		t.Fatal(err)
@@ -117,7 +117,7 @@ func TestListOfABucket(t *testing.T) {
 		t.Errorf("the list is %s", a.body)
 	}
 	set("x-amz-acl", "log-delivery-write", 501)
-	if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *control.Bucket) { b.Ownership = setting.OwnerEnforced }); err != nil {
+	if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *catalog.Bucket) { b.Ownership = setting.OwnerEnforced }); err != nil {
 		t.Fatal(err)
 	}
 	says(403, 403, 403, 403, 403)
@@ -149,7 +149,7 @@ func TestRestrictedBuckets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *control.Bucket) {
+		if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *catalog.Bucket) {
 			b.Policy, b.PublicAccessBlock = doc, &setting.PublicAccessBlock{RestrictPublicBuckets: true}
 		}); err != nil {
 			t.Fatal(err)

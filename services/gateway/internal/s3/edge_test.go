@@ -30,6 +30,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -44,39 +45,39 @@ const (
 )
 
 var (
-	owner  = control.Key{ID: "GKOWNER00001", Secret: "owner-secret", AllowCreateBucket: true}
-	reader = control.Key{ID: "GKREADER0001", Secret: "reader-secret"}
-	nobody = control.Key{ID: "GKNOBODY0001", Secret: "nobody-secret"}
+	owner  = catalog.Key{ID: "GKOWNER00001", Secret: "owner-secret", AllowCreateBucket: true}
+	reader = catalog.Key{ID: "GKREADER0001", Secret: "reader-secret"}
+	nobody = catalog.Key{ID: "GKNOBODY0001", Secret: "nobody-secret"}
 )
 
 // directory is control state that a test can change.
 type directory struct {
 	mu      sync.Mutex
-	keys    map[string]*control.Key
-	buckets map[string]*control.Bucket
+	keys    map[string]*catalog.Key
+	buckets map[string]*catalog.Bucket
 }
 
 func newDirectory() *directory {
 	return &directory{
-		keys: map[string]*control.Key{owner.ID: &owner, reader.ID: &reader, nobody.ID: &nobody},
-		buckets: map[string]*control.Bucket{bucket: {
+		keys: map[string]*catalog.Key{owner.ID: &owner, reader.ID: &reader, nobody.ID: &nobody},
+		buckets: map[string]*catalog.Bucket{bucket: {
 			ID: object.NewBucketID(), Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC),
-			Keys: map[string]control.Permission{
+			Keys: map[string]catalog.Permission{
 				owner.ID: {Read: true, Write: true, Owner: true}, reader.ID: {Read: true},
 			},
 		}},
 	}
 }
 
-func (d *directory) AsOf() (revision, changed control.Revision) { return 0, 0 }
+func (d *directory) AsOf() (revision, changed catalog.Revision) { return 0, 0 }
 
-func (d *directory) Key(id string) *control.Key {
+func (d *directory) Key(id string) *catalog.Key {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.keys[id]
 }
 
-func (d *directory) Resolve(_ *control.Key, name string) *control.Bucket {
+func (d *directory) Resolve(_ *catalog.Key, name string) *catalog.Bucket {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.buckets[name]
@@ -106,8 +107,8 @@ func (d *directory) Create(_ context.Context, keyID, name string, settings ...se
 	case d.buckets[name] != nil:
 		return object.BucketID{}, fault.New(fault.AlreadyExists, "%s", name)
 	}
-	b := &control.Bucket{ID: object.NewBucketID(), Created: time.Now(),
-		Keys: map[string]control.Permission{keyID: {Read: true, Write: true, Owner: true}}}
+	b := &catalog.Bucket{ID: object.NewBucketID(), Created: time.Now(),
+		Keys: map[string]catalog.Permission{keyID: {Read: true, Write: true, Owner: true}}}
 	d.buckets[name] = b
 	return b.ID, b.Settings.Apply(settings...)
 }
@@ -129,12 +130,12 @@ func (d *directory) Delete(_ context.Context, _ string, id object.BucketID) erro
 // Set implements adminapi.Buckets.
 func (d *directory) Set(_ context.Context, keyID string, id object.BucketID, settings ...setting.Change) error {
 	var failed error
-	err := d.configure(keyID, id, func(b *control.Bucket) { failed = b.Settings.Apply(settings...) })
+	err := d.configure(keyID, id, func(b *catalog.Bucket) { failed = b.Settings.Apply(settings...) })
 	return errors.Join(failed, err)
 }
 
 // configure replaces a record: those who look share it.
-func (d *directory) configure(keyID string, id object.BucketID, change func(*control.Bucket)) error {
+func (d *directory) configure(keyID string, id object.BucketID, change func(*catalog.Bucket)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for name, b := range d.buckets {
@@ -222,7 +223,7 @@ func (l *logs) Write(b []byte) (int, error) {
 }
 
 // client is the AWS SDK.
-func (e *edge) client(k control.Key, opts ...func(*sdk.Options)) *sdk.Client {
+func (e *edge) client(k catalog.Key, opts ...func(*sdk.Options)) *sdk.Client {
 	return sdk.New(sdk.Options{
 		BaseEndpoint: aws.String("http://" + e.addr), Region: region, UsePathStyle: true,
 		Credentials: credentials.NewStaticCredentialsProvider(k.ID, k.Secret, ""), RetryMaxAttempts: 1,
@@ -245,12 +246,12 @@ func (t readOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // request sends a request signed as the SDK signs, with an unsigned payload
 // unless the header says otherwise. target goes onto the wire as it is.
-func (e *edge) request(k control.Key, method, target string, body []byte, header ...string) *answer {
+func (e *edge) request(k catalog.Key, method, target string, body []byte, header ...string) *answer {
 	e.t.Helper()
 	return e.send(e.signed(k, method, target, body, header...))
 }
 
-func (e *edge) signed(k control.Key, method, target string, body []byte, header ...string) *http.Request {
+func (e *edge) signed(k catalog.Key, method, target string, body []byte, header ...string) *http.Request {
 	e.t.Helper()
 	r, err := http.NewRequest(method, "http://"+e.addr, bytes.NewReader(body))
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 )
@@ -42,7 +42,7 @@ func (f fields) without(names ...string) fields {
 }
 
 // signPolicy returns the fields of a policy with some conditions, signed by k.
-func signPolicy(k control.Key, until time.Time, conditions ...string) fields {
+func signPolicy(k catalog.Key, until time.Time, conditions ...string) fields {
 	stamp := time.Now().UTC().Format("20060102T150405Z")
 	credential := k.ID + "/" + stamp[:8] + "/us-east-1/s3/aws4_request"
 	of := fields{"x-amz-algorithm", "AWS4-HMAC-SHA256", "x-amz-credential", credential, "x-amz-date", stamp}
@@ -60,7 +60,7 @@ func signPolicy(k control.Key, until time.Time, conditions ...string) fields {
 }
 
 // signPolicy2 is signPolicy with version 2.
-func signPolicy2(k control.Key, until time.Time, conditions ...string) fields {
+func signPolicy2(k catalog.Key, until time.Time, conditions ...string) fields {
 	policy := encodePolicy(until, conditions...)
 	mac := hmac.New(sha1.New, []byte(k.Secret))
 	mac.Write([]byte(policy))
@@ -201,11 +201,11 @@ func TestWhatFollowsAForm(t *testing.T) {
 
 func TestFormsThatAreRefused(t *testing.T) {
 	e := start(t, setup{})
-	ended := control.Key{ID: "GKENDED00001", Secret: "s", Expiration: new(time.Now().Add(-time.Second))}
+	ended := catalog.Key{ID: "GKENDED00001", Secret: "s", Expiration: new(time.Now().Add(-time.Second))}
 	e.dir.keys[ended.ID] = &ended
 	conditions := []string{inPhotos, `{"key": "k"}`}
 	good, good2 := append(fields{"key", "k"}, signPolicy(owner, soon, conditions...)...), append(fields{"key", "k"}, signPolicy2(owner, soon, conditions...)...)
-	by := func(k control.Key) fields { return append(fields{"key", "k"}, signPolicy(k, soon, conditions...)...) }
+	by := func(k catalog.Key) fields { return append(fields{"key", "k"}, signPolicy(k, soon, conditions...)...) }
 	under := func(f fields, more ...string) fields {
 		return append(append(f, "key", "k"), signPolicy(owner, soon, append(conditions, more...)...)...)
 	}
@@ -227,7 +227,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 		"no access key":            {good2.without("AWSAccessKeyId"), 400, "InvalidArgument", missing("AWSAccessKeyId")},
 		"another policy, 4":        {append(good.without("policy"), "policy", encodePolicy(soon)), 403, "SignatureDoesNotMatch", ""},
 		"another policy, 2":        {append(good2.without("policy"), "policy", encodePolicy(soon)), 403, "SignatureDoesNotMatch", ""},
-		"an unknown key":           {by(control.Key{ID: "GKUNKNOWN001", Secret: "s"}), 403, "InvalidAccessKeyId", ""},
+		"an unknown key":           {by(catalog.Key{ID: "GKUNKNOWN001", Secret: "s"}), 403, "InvalidAccessKeyId", ""},
 		"a key that has expired":   {by(ended), 403, "InvalidAccessKeyId", ""},
 		"a key that may only read": {by(reader), 403, "AccessDenied", ""},
 		"a key without rights":     {by(nobody), 403, "AccessDenied", ""},

@@ -8,7 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // Names of header fields, in the case they are sent in.
@@ -63,7 +63,7 @@ var unbuilt = []demand{
 }
 
 // refuseUnbuilt reports the first header that asks for what does not exist.
-func (a *API) refuseUnbuilt(b *control.Bucket, headers sigv4.Headers) error {
+func (a *API) refuseUnbuilt(b *catalog.Bucket, headers sigv4.Headers) error {
 	for i := range headers {
 		name, value := headers[i].Name, headers[i].Value
 		if len(name) < len(amzPrefix) || !strings.EqualFold(name[:len(amzPrefix)], amzPrefix) {

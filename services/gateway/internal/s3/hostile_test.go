@@ -20,7 +20,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -113,10 +113,10 @@ func TestConfigurationsAnswerThatNothingIsConfigured(t *testing.T) {
 func TestAccess(t *testing.T) {
 	e := start(t, setup{})
 	put(t, e.client(owner), "k", "v")
-	stranger := control.Key{ID: "GKSTRANGER01", Secret: "x"}
-	forged := control.Key{ID: owner.ID, Secret: "wrong"}
+	stranger := catalog.Key{ID: "GKSTRANGER01", Secret: "x"}
+	forged := catalog.Key{ID: owner.ID, Secret: "wrong"}
 	for _, c := range []struct {
-		key    control.Key
+		key    catalog.Key
 		target string
 		status int
 		code   string
@@ -144,9 +144,9 @@ func TestAccess(t *testing.T) {
 	e.send(anonymous).want(t, "anonymous", 403, "AccessDenied")
 
 	past := time.Now().Add(-time.Hour)
-	e.dir.keys[reader.ID] = &control.Key{ID: reader.ID, Secret: reader.Secret, Expiration: &past}
+	e.dir.keys[reader.ID] = &catalog.Key{ID: reader.ID, Secret: reader.Secret, Expiration: &past}
 	e.request(reader, "GET", "/photos/k", nil).want(t, "expired", 403, "InvalidAccessKeyId")
-	e.dir.buckets[bucket].State = control.BucketDeleting
+	e.dir.buckets[bucket].State = catalog.BucketDeleting
 	e.request(owner, "PUT", "/photos/late", []byte("x")).want(t, "deleting", 503, "SlowDown")
 	if a := e.request(owner, "GET", "/photos/k", nil); a.StatusCode != http.StatusOK {
 		t.Errorf("read while deleting: %d", a.StatusCode)
@@ -379,7 +379,7 @@ func TestHeads(t *testing.T) {
 
 func TestExpectIsDeniedBeforeTheBody(t *testing.T) {
 	e := start(t, setup{})
-	head := func(k control.Key) string {
+	head := func(k catalog.Key) string {
 		r := e.signed(k, "PUT", "/photos/huge", make([]byte, 1<<30>>10))
 		r.Header.Set("Content-Length", fmt.Sprint(1<<30>>10))
 		r.Header.Set("Expect", "100-continue")

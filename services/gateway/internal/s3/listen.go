@@ -114,9 +114,8 @@ func (l *listener) Close() error {
 
 // stillMay reports whether who sent the request might send it again.
 func (c *call) stillMay() bool {
-	now := *c.request
-	now.view = c.api.View()
-	again, err := c.api.recognize(&now, c.identity)
+	now := &request{ctx: c.ctx, req: c.req, view: c.api.View(), route: c.route, at: c.at, query: c.query, headers: c.headers}
+	again, err := c.api.recognize(now, c.identity)
 	if err != nil {
 		return false
 	}

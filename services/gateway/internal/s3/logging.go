@@ -11,7 +11,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
@@ -55,7 +55,7 @@ func (a *API) askToLog(l *setting.Logging, name string) access.Ask {
 }
 
 // admitLog lets the key of a log into the bucket that takes the log.
-func (a *API) admitLog(ctx context.Context, l *setting.Logging, ask access.Ask) (*access.Admission, *control.Bucket, error) {
+func (a *API) admitLog(ctx context.Context, l *setting.Logging, ask access.Ask) (*access.Admission, *catalog.Bucket, error) {
 	right := new(access.Admission)
 	if _, err := right.Admit(ctx, a.Source(), a.Now, a.View(), access.Who{KeyID: l.Key}); err != nil {
 		return nil, nil, err

@@ -13,7 +13,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/gateway/internal/session"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -73,7 +73,7 @@ func documented(t *testing.T, tableOf, table string) {
 // asker is somebody, and what they have without the bucket's policy.
 type asker struct {
 	name  string
-	has   control.Permission
+	has   catalog.Permission
 	sends func(e *edge, method, target string, body []byte, header ...string) *answer
 	// folder is for who may read and write in/ by the key's own policy.
 	folder bool
@@ -87,15 +87,15 @@ func askers(t *testing.T, e *edge) []asker {
 		t.Fatal(err)
 	}
 	past := time.Now().Add(-time.Minute)
-	writer := control.Key{ID: "GKWRITER0001", Secret: "w"}
-	folder := control.Key{ID: "GKFOLDER0001", Secret: "f", Policy: doc}
-	old := control.Key{ID: "GKEXPIRED001", Secret: "e", Expiration: &past}
-	for _, k := range []control.Key{writer, folder, old} {
+	writer := catalog.Key{ID: "GKWRITER0001", Secret: "w"}
+	folder := catalog.Key{ID: "GKFOLDER0001", Secret: "f", Policy: doc}
+	old := catalog.Key{ID: "GKEXPIRED001", Secret: "e", Expiration: &past}
+	for _, k := range []catalog.Key{writer, folder, old} {
 		e.dir.keys[k.ID] = &k
 	}
 	b := e.dir.buckets["photos"]
-	b.Keys[writer.ID], b.Keys[old.ID] = control.Permission{Write: true}, control.AllPermissions
-	signed := func(k control.Key) func(*edge, string, string, []byte, ...string) *answer {
+	b.Keys[writer.ID], b.Keys[old.ID] = catalog.Permission{Write: true}, catalog.AllPermissions
+	signed := func(k catalog.Key) func(*edge, string, string, []byte, ...string) *answer {
 		return func(e *edge, method, target string, body []byte, header ...string) *answer {
 			return e.request(k, method, target, body, header...)
 		}
@@ -106,17 +106,17 @@ func askers(t *testing.T, e *edge) []asker {
 			t.Fatal(err)
 		}
 		return func(e *edge, method, target string, body []byte, header ...string) *answer {
-			return e.request(control.Key{ID: c.KeyID, Secret: c.Secret}, method, target, body, append(header, "X-Amz-Security-Token", c.Token)...)
+			return e.request(catalog.Key{ID: c.KeyID, Secret: c.Secret}, method, target, body, append(header, "X-Amz-Security-Token", c.Token)...)
 		}
 	}
 	return []asker{
-		{name: "owner", has: control.AllPermissions, sends: signed(owner), known: true},
-		{name: "reader", has: control.Permission{Read: true}, sends: signed(reader), known: true},
-		{name: "writer", has: control.Permission{Write: true}, sends: signed(writer), known: true},
+		{name: "owner", has: catalog.AllPermissions, sends: signed(owner), known: true},
+		{name: "reader", has: catalog.Permission{Read: true}, sends: signed(reader), known: true},
+		{name: "writer", has: catalog.Permission{Write: true}, sends: signed(writer), known: true},
 		{name: "key of a folder", folder: true, sends: signed(folder), known: true},
 		{name: "other key", sends: signed(nobody), known: true},
 		{name: "expired key", sends: signed(old), ended: true},
-		{name: "temporary key", has: control.AllPermissions, sends: temporary(time.Hour), known: true},
+		{name: "temporary key", has: catalog.AllPermissions, sends: temporary(time.Hour), known: true},
 		{name: "ended session", sends: temporary(-time.Minute), ended: true},
 		{name: "anonymous", sends: func(e *edge, method, target string, body []byte, header ...string) *answer {
 			return e.unsigned(method, target, string(body), header...)
@@ -222,7 +222,7 @@ func TestAdditionsAreJudged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k := control.Key{ID: "GK" + strings.ToUpper(a.Action[len("s3:"):]), Secret: "k", Policy: doc, AllowCreateBucket: true}
+		k := catalog.Key{ID: "GK" + strings.ToUpper(a.Action[len("s3:"):]), Secret: "k", Policy: doc, AllowCreateBucket: true}
 		e.dir.keys[k.ID] = &k
 		for _, o := range s3.Operations() {
 			if !slices.Contains(a.Of, o.Op) {
@@ -250,7 +250,7 @@ func TestAdditionsAreJudged(t *testing.T) {
 }
 
 // put replaces a bucket, deleted or not.
-func (d *directory) put(name string, b control.Bucket) {
+func (d *directory) put(name string, b catalog.Bucket) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if b.ID == (object.BucketID{}) {

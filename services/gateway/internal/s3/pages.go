@@ -7,23 +7,23 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 // sharedWith is a bucket that pages of the given origins may use.
-func sharedWith(origins []string) *control.Bucket {
+func sharedWith(origins []string) *catalog.Bucket {
 	if len(origins) == 0 {
 		return nil
 	}
-	return &control.Bucket{Settings: setting.Settings{CORS: setting.CORS{{
+	return &catalog.Bucket{Settings: setting.Settings{CORS: setting.CORS{{
 		AllowedOrigins: origins, AllowedMethods: []string{get, head, put, post, del}, AllowedHeaders: []string{"*"},
 		ExposeHeaders: []string{"*", "ETag", "Content-Range", "Content-Disposition", "x-amz-request-id", "x-amz-version-id"}, // a * alone is not for pages that send cookies
 	}}}}
 }
 
 // ruled is the bucket whose CORS rules hold for b, which may be nil.
-func (a *API) ruled(b *control.Bucket) *control.Bucket {
+func (a *API) ruled(b *catalog.Bucket) *catalog.Bucket {
 	if b == nil || len(b.CORS) == 0 {
 		return cmp.Or(a.shared, b)
 	}

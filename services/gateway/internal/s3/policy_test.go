@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/session"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
@@ -98,7 +98,7 @@ func TestOneFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	app := control.Key{ID: "GKAPP0000001", Secret: "app-secret", Policy: doc}
+	app := catalog.Key{ID: "GKAPP0000001", Secret: "app-secret", Policy: doc}
 	e.dir.keys[app.ID] = &app
 	limited, err := session.Issue(session.Grant{Parent: app.ID, Expires: time.Now().Add(time.Hour),
 		Policy: `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}]}`}, app.Secret)
@@ -110,7 +110,7 @@ func TestOneFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	temporary := func(c session.Credentials, method, target string, body []byte) *answer {
-		return e.request(control.Key{ID: c.KeyID, Secret: c.Secret}, method, target, body, "X-Amz-Security-Token", c.Token)
+		return e.request(catalog.Key{ID: c.KeyID, Secret: c.Secret}, method, target, body, "X-Amz-Security-Token", c.Token)
 	}
 	const both = `<Delete><Object><Key>in/a</Key></Object><Object><Key>out/a</Key></Object></Delete>`
 	e.wants("another's upload", e.request(owner, http.MethodPut, "/photos/out/a", []byte("a")), http.StatusOK)

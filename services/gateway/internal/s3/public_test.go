@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -15,12 +15,12 @@ import (
 func TestObjectsShownByTheirLists(t *testing.T) {
 	e := start(t, setup{})
 	e.request(owner, "PUT", "/photos/shown", []byte("v"), "X-Amz-Acl", "public-read").want(t, "lists are off", 400, "AccessControlListNotSupported")
-	change := func(f func(*control.Bucket)) {
+	change := func(f func(*catalog.Bucket)) {
 		b := *e.dir.buckets[bucket]
 		f(&b)
 		e.dir.put(bucket, b)
 	}
-	change(func(b *control.Bucket) { b.Ownership = setting.ObjectWriter })
+	change(func(b *catalog.Bucket) { b.Ownership = setting.ObjectWriter })
 	e.request(owner, "GET", "/photos?publicAccessBlock", nil).want(t, "nothing is blocked", 404, "NoSuchPublicAccessBlockConfiguration")
 	shown := e.request(owner, "PUT", "/photos/shown", []byte("v"), "X-Amz-Acl", "public-read")
 	e.wants("public-read", shown, 200)
@@ -57,17 +57,17 @@ func TestObjectsShownByTheirLists(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, f := range map[string]func(*control.Bucket){
-		"a policy against it": func(b *control.Bucket) { b.Policy = deny },
-		"lists are ignored":   func(b *control.Bucket) { b.PublicAccessBlock = &setting.PublicAccessBlock{IgnorePublicAcls: true} },
-		"lists are off again": func(b *control.Bucket) { b.Ownership = setting.OwnerEnforced },
+	for what, f := range map[string]func(*catalog.Bucket){
+		"a policy against it": func(b *catalog.Bucket) { b.Policy = deny },
+		"lists are ignored":   func(b *catalog.Bucket) { b.PublicAccessBlock = &setting.PublicAccessBlock{IgnorePublicAcls: true} },
+		"lists are off again": func(b *catalog.Bucket) { b.Ownership = setting.OwnerEnforced },
 	} {
 		was := *e.dir.buckets[bucket]
 		change(f)
 		get("/photos/shown").want(t, what, 403, "AccessDenied")
 		e.dir.put(bucket, was)
 	}
-	change(func(b *control.Bucket) { b.PublicAccessBlock = &setting.PublicAccessBlock{BlockPublicAcls: true} })
+	change(func(b *catalog.Bucket) { b.PublicAccessBlock = &setting.PublicAccessBlock{BlockPublicAcls: true} })
 	e.request(owner, "PUT", "/photos/shown", []byte("v"), "X-Amz-Acl", "public-read").want(t, "new lists are blocked", 403, "AccessDenied")
 	if a := get("/photos/shown"); a.StatusCode != http.StatusOK {
 		t.Errorf("what was shown before: %d", a.StatusCode)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
@@ -25,7 +25,7 @@ var awsRegions = strings.Fields(`af-south-1 ap-east-1 ap-east-2 ap-northeast-1 a
  il-central-1 me-central-1 me-south-1 mx-central-1 sa-east-1 us-east-1 us-east-2 us-gov-east-1 us-gov-west-1 us-west-1 us-west-2`)
 
 // regionOf is where a bucket is in the eyes of programs; nil is any.
-func (a *API) regionOf(b *control.Bucket) string {
+func (a *API) regionOf(b *catalog.Bucket) string {
 	switch {
 	case b == nil || b.Location == "":
 		return a.Region

@@ -5,7 +5,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -31,7 +31,7 @@ func TestAddressOfABucket(t *testing.T) {
 func TestRegionOfABucket(t *testing.T) {
 	a := &API{Options: Options{Options: webapi.Options{Region: "hangar"}}}
 	for at, want := range map[setting.Location]string{"": "hangar", "us-west-2": "us-west-2", "EU": "eu-west-1"} {
-		if got := a.regionOf(&control.Bucket{Settings: setting.Settings{Location: at}}); got != want {
+		if got := a.regionOf(&catalog.Bucket{Settings: setting.Settings{Location: at}}); got != want {
 			t.Errorf("%q: %s, want %s", at, got, want)
 		}
 	}

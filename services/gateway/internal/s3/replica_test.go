@@ -15,7 +15,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -70,7 +70,7 @@ func (e *edge) wantVersions(ids ...string) {
 }
 
 // inParts uploads a replica as one part. completer ends the upload.
-func (e *edge) inParts(id, body string, completer control.Key, header ...string) *answer {
+func (e *edge) inParts(id, body string, completer catalog.Key, header ...string) *answer {
 	e.t.Helper()
 	upload := elements(e.request(owner, "POST", "/photos/k?uploads&versionId="+id, nil, replicaOf(1)[:2]...).body, "UploadId")[0]
 	etag := e.request(owner, "PUT", "/photos/k?partNumber=1&uploadId="+upload, []byte(body)).Header.Get("ETag")
@@ -157,9 +157,9 @@ func TestReplicasReplaceNoNullVersion(t *testing.T) {
 
 func TestReplicasNeedARightOfTheirOwn(t *testing.T) {
 	e := replicaTarget(t, objects.Config{})
-	writer := control.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
+	writer := catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
 	e.dir.keys[writer.ID] = &writer
-	e.dir.buckets[bucket].Keys[writer.ID] = control.Permission{Read: true, Write: true}
+	e.dir.buckets[bucket].Keys[writer.ID] = catalog.Permission{Read: true, Write: true}
 	e.replicate("PUT", uuidA, "a", replicaOf(1)...)
 	type request struct {
 		method, target string
@@ -172,7 +172,7 @@ func TestReplicasNeedARightOfTheirOwn(t *testing.T) {
 		"a marker":  {"DELETE", "?versionId=" + uuidC, replicaOf(3, "X-Minio-Source-Deletemarker", "true")},
 		"a removal": {"DELETE", "?versionId=" + uuidA, replicaOf(4)},
 	}
-	check := func(who control.Key, status int, code string) {
+	check := func(who catalog.Key, status int, code string) {
 		for name, r := range all {
 			e.request(who, r.method, "/photos/k"+r.target, nil, append(r.header, "X-Minio-Source-Replication-Check", "true")...).want(t, name, status, code)
 		}

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
 
 // ReplicationStatus reads how far a target of a bucket is behind.
-type ReplicationStatus func(context.Context, *control.Bucket, *control.Remote) (replication.Status, error)
+type ReplicationStatus func(context.Context, *catalog.Bucket, *catalog.Remote) (replication.Status, error)
 
 // replicationMetrics are the figures that mc replicate status shows, in MinIO's words.
 type replicationMetrics struct {

@@ -13,7 +13,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -78,7 +78,7 @@ func TestStaleReads(t *testing.T) {
 	}
 	allow := func(on bool) {
 		t.Helper()
-		if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *control.Bucket) { b.StaleReads = setting.StaleReads(on) }); err != nil {
+		if err := e.dir.configure(owner.ID, e.dir.buckets[bucket].ID, func(b *catalog.Bucket) { b.StaleReads = setting.StaleReads(on) }); err != nil {
 			t.Fatal(err)
 		}
 	}

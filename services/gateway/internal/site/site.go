@@ -17,7 +17,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/audit"
@@ -100,7 +100,7 @@ func (s *Sites) about(r *httpd.Request, resp *httpd.Response) webapi.About {
 func (s *Sites) serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	view := s.View()
 	name := s.bucketOf(r.Host)
-	b, err := access.Decide(ctx, s.Source(), &view, func(v access.Directory) (*control.Bucket, error) {
+	b, err := access.Decide(ctx, s.Source(), &view, func(v access.Directory) (*catalog.Bucket, error) {
 		if b := v.Resolve(nil, name); b != nil {
 			return b, nil
 		}
@@ -127,7 +127,7 @@ func (s *Sites) serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 }
 
 // visit answers with an object of a site, or sends on.
-func (s *Sites) visit(ctx context.Context, r *httpd.Request, b *control.Bucket, name, key string) *httpd.Response {
+func (s *Sites) visit(ctx context.Context, r *httpd.Request, b *catalog.Bucket, name, key string) *httpd.Response {
 	w := b.Website
 	if all := w.RedirectAll; all != nil {
 		return s.send(r, setting.Redirect{Host: all.Host, Protocol: all.Protocol}, "", key)
@@ -252,7 +252,7 @@ func (s *Sites) bucketOf(host string) string {
 	return host
 }
 
-func (s *Sites) share(r *httpd.Request, b *control.Bucket, resp *httpd.Response) *httpd.Response {
+func (s *Sites) share(r *httpd.Request, b *catalog.Bucket, resp *httpd.Response) *httpd.Response {
 	resp.Header = append(resp.Header, webapi.CORS(b, r)...)
 	return resp
 }

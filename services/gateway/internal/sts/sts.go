@@ -25,7 +25,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/rows/audit"
@@ -177,7 +177,7 @@ func readForm(r *httpd.Request) (body []byte, form url.Values, err error) {
 
 // caller finds out who signed a request. SDKs sign the hash of the body here without
 // sending it.
-func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*control.Key, *session.Token, error) {
+func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*catalog.Key, *session.Token, error) {
 	const hashHeader = "x-amz-content-sha256"
 	signed := sigv4.Request{Method: r.Method, RawPath: r.RawPath, RawQuery: r.RawQuery, Host: r.Host, HTTP10: !r.Chunks}
 	for _, f := range r.Headers {
@@ -215,7 +215,7 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*c
 
 // withSecret is a key as it is for who knows this secret: with a former one the key ends when
 // that does, and so do sessions.
-func withSecret(k *control.Key, secret string, now time.Time) *control.Key {
+func withSecret(k *catalog.Key, secret string, now time.Time) *catalog.Key {
 	former := k.FormerAt(now)
 	if former == nil || former.Secret != secret {
 		return k
@@ -228,7 +228,7 @@ func withSecret(k *control.Key, secret string, now time.Time) *control.Key {
 	return &ending
 }
 
-func arnOf(k *control.Key, held *session.Token) string {
+func arnOf(k *catalog.Key, held *session.Token) string {
 	if held != nil && held.Name != "" {
 		return "arn:aws:sts::" + account + ":assumed-role/" + k.ID + "/" + held.Name
 	}
@@ -237,7 +237,7 @@ func arnOf(k *control.Key, held *session.Token) string {
 
 // assumeRole narrows what the caller may do. There are no roles but keys, so it is the
 // caller's own that is assumed, whatever role is named.
-func (s *Service) assumeRole(r *httpd.Request, form url.Values, k *control.Key, held *session.Token) (any, error) {
+func (s *Service) assumeRole(r *httpd.Request, form url.Values, k *catalog.Key, held *session.Token) (any, error) {
 	name, err := sessionName(form, "assumed-role")
 	if err != nil {
 		return nil, err
@@ -249,7 +249,7 @@ func (s *Service) assumeRole(r *httpd.Request, form url.Values, k *control.Key, 
 	return assumedRole{Namespace: namespace, Credentials: c, ARN: arnOf(k, &session.Token{Grant: session.Grant{Name: name}}), ID: k.ID + ":" + name, RequestID: r.ID}, nil
 }
 
-func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *control.Key, held *session.Token) (any, error) {
+func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *catalog.Key, held *session.Token) (any, error) {
 	if held != nil {
 		return nil, webapi.Fail(accessDenied, "Cannot call GetSessionToken with session credentials")
 	}
@@ -289,9 +289,9 @@ func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, f
 
 // choose finds the access key that somebody acts as: of those the provider names the one
 // that the role does, or the first.
-func (s *Service) choose(keys []string, role string) (*control.Key, error) {
+func (s *Service) choose(keys []string, role string) (*catalog.Key, error) {
 	_, wanted, _ := strings.Cut(role, ":role/")
-	all, ok := s.View().(interface{ Keys() []*control.Key })
+	all, ok := s.View().(interface{ Keys() []*catalog.Key })
 	if !ok {
 		return nil, errors.New("the control state lists no keys")
 	}
@@ -325,7 +325,7 @@ func sessionName(form url.Values, otherwise string) (string, error) {
 // issue makes the credentials that a form asks for. Those that come from a session end
 // with it, and may do no more. Who asks for longer than they can last gets what there is,
 // and is told when they end: MinIO's clients ask for a week.
-func (s *Service) issue(form url.Values, k *control.Key, held *session.Token, name string, last lifetime) (c credentials, err error) {
+func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, name string, last lifetime) (c credentials, err error) {
 	seconds := last.normal
 	if text := form.Get("DurationSeconds"); text != "" {
 		if seconds, err = strconv.Atoi(text); err != nil || seconds < minSeconds {

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -22,8 +23,8 @@ var noon = time.Date(2026, 2, 6, 12, 0, 38, 0, time.UTC)
 
 func download() *webapi.Outcome {
 	return &webapi.Outcome{Op: "GetObject", Status: 206, Out: 10, Took: 7 * time.Millisecond, About: webapi.About{
-		Via: audit.ViaS3, Address: netip.MustParseAddr("192.0.2.3"), Identity: &sigv4.Identity{KeyID: "GK1", Region: "r", Presigned: true}, Key: &control.Key{ID: "GK1"},
-		Bucket: &control.Bucket{}, BucketName: "photos", Object: audit.Object{Key: "a b/\n.jpg", Version: "v1"},
+		Via: audit.ViaS3, Address: netip.MustParseAddr("192.0.2.3"), Identity: &sigv4.Identity{KeyID: "GK1", Region: "r", Presigned: true}, Key: &catalog.Key{ID: "GK1"},
+		Bucket: &catalog.Bucket{}, BucketName: "photos", Object: audit.Object{Key: "a b/\n.jpg", Version: "v1"},
 		Answer: []httpd.Field{{Name: "Content-Range", Value: "bytes 0-9/4000"}},
 		From: &httpd.Request{
 			ID: "REQUEST", Method: "GET", RawPath: "/photos/a%20b/%0A.jpg", RawQuery: "X-Amz-%53ignature=s3cr3t&X-Amz-Security-Token=s3cr3t&x=1", Host: "s3.test", TLSVersion: "1.3",
@@ -62,7 +63,7 @@ func TestAccessLines(t *testing.T) {
 // TestLogObjectsWait: an object that may have been stored is tried again under the same name; a
 // refused object is counted as lost, and operators are warned.
 func TestLogObjectsWait(t *testing.T) {
-	view := &control.View{Cluster: control.Cluster{ID: "OWNER", Region: "home"}}
+	view := &control.View{Cluster: catalog.Cluster{ID: "OWNER", Region: "home"}}
 	trail := New(Options{View: func() *control.View { return view }, Now: func() time.Time { return noon }, Log: slog.New(slog.DiscardHandler)})
 	o := download()
 	o.About.Bucket.Logging = &setting.Logging{Bucket: "logs", Key: "GK1", Prefix: "p/", Partitioned: setting.EventTime}

@@ -8,7 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
@@ -24,10 +24,10 @@ type About struct {
 	Address netip.Addr
 	// Identity is who signed, and Key the access key with whose rights the request was served.
 	Identity *sigv4.Identity
-	Key      *control.Key
+	Key      *catalog.Key
 
 	// Bucket is the bucket that BucketName stands for.
-	Bucket     *control.Bucket
+	Bucket     *catalog.Bucket
 	BucketName string
 	// Object is the object that the request line names, with the version that was read or made.
 	Object audit.Object

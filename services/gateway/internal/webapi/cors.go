@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -37,7 +37,7 @@ var (
 // browser asks before most requests, without a signature. A bucket that does not
 // exist (nil) is not told apart from one without rules. The fields that go with a
 // yes are those of CORS.
-func Preflight(b *control.Bucket, r *httpd.Request) error {
+func Preflight(b *catalog.Bucket, r *httpd.Request) error {
 	switch {
 	case madeFor(r):
 		return nil
@@ -59,7 +59,7 @@ func refuseCrossing(r *httpd.Request, resource, message string) error {
 
 // CORS returns the header fields by which the browser of a page of another origin
 // lets it make the request r of a bucket, or see its answer.
-func CORS(b *control.Bucket, r *httpd.Request) []httpd.Field {
+func CORS(b *catalog.Bucket, r *httpd.Request) []httpd.Field {
 	if madeFor(r) {
 		return append(crossing(r).fields(&setting.CORSRule{
 			AllowedOrigins: []string{r.Header(hdrOrigin)}, AllowedMethods: []string{"GET", "HEAD", "PUT", "POST", "DELETE"}, ExposeHeaders: []string{"ETag"},

@@ -10,7 +10,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -36,7 +36,7 @@ func preflight(origin, method string, headers ...string) *httpd.Request {
 }
 
 // told are the fields of an answer by what follows Access-Control-.
-func told(b *control.Bucket, r *httpd.Request) map[string]string {
+func told(b *catalog.Bucket, r *httpd.Request) map[string]string {
 	m := map[string]string{}
 	for _, f := range webapi.CORS(b, r) {
 		m[strings.TrimPrefix(f.Name, "Access-Control-")] = f.Value
@@ -48,7 +48,7 @@ const vary = "Origin, Access-Control-Request-Headers, Access-Control-Request-Met
 
 func TestWhatBrowsersAreTold(t *testing.T) {
 	hour := int32(3600)
-	b := &control.Bucket{Settings: setting.Settings{CORS: setting.CORS{
+	b := &catalog.Bucket{Settings: setting.Settings{CORS: setting.CORS{
 		{AllowedOrigins: []string{"https://other.example.org", app}, AllowedMethods: []string{"PUT", "POST"}, AllowedHeaders: []string{"Content-*", "X-Amz-Date"},
 			ExposeHeaders: []string{"ETag", "x-amz-request-id"}, MaxAgeSeconds: &hour},
 		{AllowedOrigins: []string{"http://*.test"}, AllowedMethods: []string{"GET"}, AllowedHeaders: []string{"*"}, MaxAgeSeconds: new(int32)},
@@ -90,15 +90,15 @@ func TestWhatBrowsersAreTold(t *testing.T) {
 			t.Errorf("%v: %v", c.r.Headers, err)
 		}
 	}
-	if got := told(&control.Bucket{}, ask("GET", "Origin: "+app)); len(got) != 0 {
+	if got := told(&catalog.Bucket{}, ask("GET", "Origin: "+app)); len(got) != 0 {
 		t.Errorf("a bucket without rules: %v", got)
 	}
 }
 
 // Who has no key learns nothing of a bucket that shares nothing.
 func TestRefusedPreflights(t *testing.T) {
-	shares := &control.Bucket{Settings: setting.Settings{CORS: setting.CORS{{AllowedOrigins: []string{app}, AllowedMethods: []string{"GET"}}}}}
-	said := func(b *control.Bucket, r *httpd.Request) string {
+	shares := &catalog.Bucket{Settings: setting.Settings{CORS: setting.CORS{{AllowedOrigins: []string{app}, AllowedMethods: []string{"GET"}}}}}
+	said := func(b *catalog.Bucket, r *httpd.Request) string {
 		var e *webapi.Error
 		if err := webapi.Preflight(b, r); !errors.As(err, &e) {
 			return fmt.Sprint(err)
@@ -106,7 +106,7 @@ func TestRefusedPreflights(t *testing.T) {
 		return fmt.Sprint(e.Status, " ", e.Name, ": ", e.Text())
 	}
 	for _, r := range []*httpd.Request{preflight(app, "GET"), ask("OPTIONS"), ask("OPTIONS", "Origin: "+app)} {
-		if none, silent := said(nil, r), said(&control.Bucket{}, r); none != silent {
+		if none, silent := said(nil, r), said(&catalog.Bucket{}, r); none != silent {
 			t.Errorf("no bucket: %s; one without rules: %s", none, silent)
 		}
 	}

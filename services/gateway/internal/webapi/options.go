@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -41,7 +42,7 @@ type Options struct {
 	// View returns the control state as this process knows it, Await waits for a
 	// newer one, and Fresh for the newest: see access.Source.
 	View  func() access.Directory
-	Await func(context.Context, control.Revision) error
+	Await func(context.Context, catalog.Revision) error
 	Fresh func(context.Context) error
 	// TrustedProxies are believed about where requests came from.
 	TrustedProxies []netip.Prefix

@@ -15,6 +15,7 @@ package admission
 import (
 	"context"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -39,7 +40,7 @@ func New(r metaapi.Replica, view func() *control.View) *Gate {
 
 // outrun returns the last change of access, if a request was admitted by an
 // older state, else 0.
-func (g *Gate) outrun(admitted control.Revision) control.Revision {
+func (g *Gate) outrun(admitted catalog.Revision) catalog.Revision {
 	if admitted == 0 || !guarded {
 		return 0
 	}

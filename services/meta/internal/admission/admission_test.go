@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/admission"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -24,7 +25,7 @@ func newViews() *views {
 	return v
 }
 
-func (v *views) set(access control.Revision) {
+func (v *views) set(access catalog.Revision) {
 	v.view.Store(&control.View{Revision: access, Access: access})
 }
 

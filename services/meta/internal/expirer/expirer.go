@@ -16,7 +16,7 @@ import (
 
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/expiry"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -50,7 +50,7 @@ type Rows interface {
 
 // Buckets are those that there are, with their rules; *control.View is one.
 type Buckets interface {
-	Bucket(id object.BucketID) *control.Bucket
+	Bucket(id object.BucketID) *catalog.Bucket
 	BucketIDs() []object.BucketID
 }
 
@@ -116,12 +116,12 @@ func (e *Expirer) Step(ctx context.Context, cursor []byte) (next []byte, end boo
 	return append(bytes.Clone(b.ID[:]), at...), false, nil
 }
 
-func ruled(b *control.Bucket) bool {
-	return b.State == control.BucketActive && expiry.Objects(b.Lifecycle)
+func ruled(b *catalog.Bucket) bool {
+	return b.State == catalog.BucketActive && expiry.Objects(b.Lifecycle)
 }
 
 // behind is the first bucket with rules behind one, or from the first on.
-func behind(v Buckets, id object.BucketID, begun bool) (next *control.Bucket) {
+func behind(v Buckets, id object.BucketID, begun bool) (next *catalog.Bucket) {
 	for _, other := range v.BucketIDs() {
 		if begun && bytes.Compare(other[:], id[:]) <= 0 || next != nil && bytes.Compare(other[:], next.ID[:]) > 0 {
 			continue
@@ -134,7 +134,7 @@ func behind(v Buckets, id object.BucketID, begun bool) (next *control.Bucket) {
 }
 
 // page looks at some rows of a bucket, and reports whether they were the last.
-func (e *Expirer) page(ctx context.Context, b *control.Bucket, ring *layout.Ring, at table.Cursor) (next table.Cursor, end bool, err error) {
+func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring, at table.Cursor) (next table.Cursor, end bool, err error) {
 	if len(at) == 0 {
 		at = table.KeyCursor(metaapi.Objects, b.ID, "")
 	}
@@ -216,7 +216,7 @@ func (e *Expirer) together(ctx context.Context, all []action) (again table.Curso
 }
 
 // judge returns what lets go what is due of an object; nil if nothing can be.
-func (e *Expirer) judge(b *control.Bucket, row *table.LiveRow) (act func(context.Context) (more bool, err error), err error) {
+func (e *Expirer) judge(b *catalog.Bucket, row *table.LiveRow) (act func(context.Context) (more bool, err error), err error) {
 	past, _, err := metaapi.ParsePast(row.Head)
 	if err != nil {
 		return nil, err
@@ -287,7 +287,7 @@ func remove(c *versions.Change, due []record.VersionName) error {
 }
 
 // describe is a version as rules see it. Of sealed tags it has those that a rule asks for.
-func describe(b *control.Bucket, key string, h *record.ObjectHead) *expiry.Version {
+func describe(b *catalog.Bucket, key string, h *record.ObjectHead) *expiry.Version {
 	v := &expiry.Version{Key: key, Size: h.Size, Modified: h.Modified}
 	for _, t := range h.Tags.List() {
 		if t.Key != "" {
@@ -300,7 +300,7 @@ func describe(b *control.Bucket, key string, h *record.ObjectHead) *expiry.Versi
 }
 
 // noncurrent lists the versions that are due of those that are not the latest, up to a number.
-func (e *Expirer) noncurrent(ctx context.Context, b *control.Bucket, row metaapi.RowKey, most int) (due []record.VersionName, err error) {
+func (e *Expirer) noncurrent(ctx context.Context, b *catalog.Bucket, row metaapi.RowKey, most int) (due []record.VersionName, err error) {
 	at, now := versions.Location{Bucket: row.Bucket, Key: row.Key}, e.Versions.Now()
 	var after *record.VersionName
 	var since time.Time // when the version before took its place, in the order of the list
@@ -335,7 +335,7 @@ func made(h *record.ObjectHead) time.Time {
 var errChanged = fault.New(fault.Precondition, "the object has changed")
 
 // change changes an object, if that is as it was, and hints at what is left of it.
-func (e *Expirer) change(ctx context.Context, b *control.Bucket, row *table.LiveRow, how func(*versions.Change) error) error {
+func (e *Expirer) change(ctx context.Context, b *catalog.Bucket, row *table.LiveRow, how func(*versions.Change) error) error {
 	at := versions.Location{Bucket: row.Key.Bucket, Key: row.Key.Key}
 	teller := events.Tell(events.On(ctx, &events.Occasion{Expired: true}), e.Meter, b.Notifications, at, e.Versions.Now)
 	copies := replication.Tell(ctx, e.Meter, b.RemotesOf(at.Key), at, e.Versions.Now)

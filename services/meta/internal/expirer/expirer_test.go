@@ -10,7 +10,7 @@ import (
 
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -26,13 +26,13 @@ type world struct {
 	t        *testing.T
 	rows     *metatest.Rows
 	now      time.Time
-	buckets  map[object.BucketID]*control.Bucket
+	buckets  map[object.BucketID]*catalog.Bucket
 	e        *Expirer
 	released int
 	hints    int // messages about them
 }
 
-func (w *world) Bucket(id object.BucketID) *control.Bucket { return w.buckets[id] }
+func (w *world) Bucket(id object.BucketID) *catalog.Bucket { return w.buckets[id] }
 
 func (w *world) BucketIDs() (ids []object.BucketID) {
 	for id := range w.buckets {
@@ -63,7 +63,7 @@ func (w *world) Live(at table.Cursor, first, _ metaapi.Table, _ int) (found []ta
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{t: t, rows: metatest.NewRows(), now: time.Date(2026, 1, 15, 10, 0, 0, 0, time.UTC), buckets: map[object.BucketID]*control.Bucket{}}
+	w := &world{t: t, rows: metatest.NewRows(), now: time.Date(2026, 1, 15, 10, 0, 0, 0, time.UTC), buckets: map[object.BucketID]*catalog.Bucket{}}
 	self := object.NewNodeID()
 	ring := &layout.Ring{Epoch: 1, Bits: 1, Nodes: []object.NodeID{self}, Assign: [][]uint16{{0}, {0}}}
 	w.e = &Expirer{
@@ -78,7 +78,7 @@ func newWorld(t *testing.T) *world {
 }
 
 func (w *world) bucket(v setting.Versioning, rules ...setting.LifecycleRule) object.BucketID {
-	b := &control.Bucket{ID: object.NewBucketID(), Settings: setting.Settings{Versioning: v, Lifecycle: rules}}
+	b := &catalog.Bucket{ID: object.NewBucketID(), Settings: setting.Settings{Versioning: v, Lifecycle: rules}}
 	w.buckets[b.ID] = b
 	return b.ID
 }
@@ -167,7 +167,7 @@ func TestObjectsExpire(t *testing.T) {
 	if n := w.e.Expired.Load(); n != 4 || w.released != 2 || w.hints != 1 {
 		t.Errorf("%d expired, blocks of %d released with %d hints", n, w.released, w.hints)
 	}
-	w.buckets[plain].State = control.BucketDeleting
+	w.buckets[plain].State = catalog.BucketDeleting
 	w.run(9)
 	w.want("in a bucket that is being deleted", w.left(plain, "l/3"), "10")
 }

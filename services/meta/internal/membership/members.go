@@ -29,7 +29,7 @@ import (
 
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -55,7 +55,7 @@ type Members struct {
 	// mu serializes changes of what is remembered. It guards layout, the last
 	// that was followed, and holdings, which are on stable storage.
 	mu       sync.Mutex
-	layout   *control.Layout
+	layout   *catalog.Layout
 	holdings Holdings
 
 	state   atomic.Pointer[state] // what is in force; stored under mu
@@ -120,7 +120,7 @@ func Open(t *table.Table, bits uint8, self object.NodeID, log *slog.Logger) (*Me
 // layout, or one without an assignment, changes nothing. Errors: Conflict, the
 // layout is older than what the node has adopted; Invalid, it is not of this
 // cluster; those of the store. Nothing new is served then.
-func (m *Members) Follow(ctx context.Context, l *control.Layout) error {
+func (m *Members) Follow(ctx context.Context, l *catalog.Layout) error {
 	if l == nil || l.Meta.Epoch == 0 {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (m *Members) Follow(ctx context.Context, l *control.Layout) error {
 
 // settle makes what follows from a layout, and from what would be remembered
 // before it, durable and puts it in force. mu is held.
-func (m *Members) settle(ctx context.Context, l *control.Layout, from Holdings) error {
+func (m *Members) settle(ctx context.Context, l *catalog.Layout, from Holdings) error {
 	next, gained := from.Step(&l.Meta, m.self, l.MetaLowsEpoch)
 	if m.table.Epoch() != l.Meta.Epoch || !slices.Equal(next, m.holdings) {
 		lows := make(map[layout.Partition]register.Tag, len(gained))

@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/blocks/segment"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -108,7 +108,7 @@ func (n *node) sweep(t testing.TB) {
 	}
 }
 
-func (n *node) follow(t testing.TB, l *control.Layout) {
+func (n *node) follow(t testing.TB, l *catalog.Layout) {
 	t.Helper()
 	if err := n.Follow(ctx, l); err != nil {
 		t.Fatal(err)
@@ -238,7 +238,7 @@ func TestAllPartsOfASplitCluster(t *testing.T) {
 		Epoch: 5, Born: bits, Bits: layout.MaxBits, Nodes: []object.NodeID{self},
 		Assign: slices.Repeat([][]uint16{{0}}, partitions), Since: slices.Repeat([][]uint64{{5}}, partitions),
 	}
-	l := &control.Layout{Meta: ring, MetaLowsEpoch: 5, MetaLows: map[layout.Partition]register.Tag{}}
+	l := &catalog.Layout{Meta: ring, MetaLowsEpoch: 5, MetaLows: map[layout.Partition]register.Tag{}}
 	for p := range layout.Partition(partitions) {
 		l.MetaLows[p] = tag(int64(p) + 1)
 	}
@@ -268,8 +268,8 @@ func TestReturn(t *testing.T) {
 	left := leaving.End(false)
 	returning := left.Begin(give(self))
 	back := returning.End(false)
-	at := func(r *layout.Ring, lows uint64, low register.Tag) *control.Layout {
-		l := &control.Layout{Meta: *r, MetaLowsEpoch: lows}
+	at := func(r *layout.Ring, lows uint64, low register.Tag) *catalog.Layout {
+		l := &catalog.Layout{Meta: *r, MetaLowsEpoch: lows}
 		if !low.IsZero() {
 			l.MetaLows = map[layout.Partition]register.Tag{}
 			for p := range layout.Partition(1 << bits) {
@@ -278,7 +278,7 @@ func TestReturn(t *testing.T) {
 		}
 		return l
 	}
-	steps := []*control.Layout{at(leaving, 1, register.Tag{}), at(left, 2, tag(3)), at(returning, 2, tag(3)), at(returning, 4, tag(50)), at(back, 4, tag(50))}
+	steps := []*catalog.Layout{at(leaving, 1, register.Tag{}), at(left, 2, tag(3)), at(returning, 2, tag(3)), at(returning, 4, tag(50)), at(back, 4, tag(50))}
 	for missed := range 1 << len(steps) {
 		if missed>>(len(steps)-1)&1 == 1 {
 			continue // the last is not missed
@@ -334,7 +334,7 @@ func TestSplit(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, dir)
 	half := metatest.EvenRing(1, 1, self, other) // each has every second partition
-	n.follow(t, &control.Layout{Meta: *half})
+	n.follow(t, &catalog.Layout{Meta: *half})
 	for i := range rows {
 		if int(layout.OfRow(bucket, key(i).Key, bits))%2 == 0 {
 			q := register.Request{Kind: register.Apply, Epoch: 1, Row: register.Row{Tag: tag(10), Op: tag(10), Value: &register.Value{Count: 1}}}
@@ -352,13 +352,13 @@ func TestSplit(t *testing.T) {
 		}
 	}
 	joint := split.Begin(next)
-	n.follow(t, &control.Layout{Meta: *joint, MetaLowsEpoch: 1})
+	n.follow(t, &catalog.Layout{Meta: *joint, MetaLowsEpoch: 1})
 	if served, _, dropping := n.Counts(); n.shown(t, 2) != held || served != 2048 || dropping != 0 {
 		t.Errorf("%d partitions are served and %d rows shown", served, n.shown(t, 2))
 	}
 	n.stop()
 	n = start(t, dir)
-	n.follow(t, &control.Layout{Meta: *joint.End(false), MetaLowsEpoch: 2})
+	n.follow(t, &catalog.Layout{Meta: *joint.End(false), MetaLowsEpoch: 2})
 	n.sweep(t)
 	kept := 0
 	for i := range rows {
@@ -370,7 +370,7 @@ func TestSplit(t *testing.T) {
 	if served, _, _ := n.Counts(); n.shown(t, 3) != kept || served != 1024 || kept == held {
 		t.Errorf("%d partitions are served and %d of %d rows shown, want %d", served, n.shown(t, 3), held, kept)
 	}
-	if err := n.Follow(ctx, &control.Layout{Meta: layout.Ring{Epoch: 9, Bits: bits, Nodes: half.Nodes, Assign: half.Assign}}); !fault.Is(err, fault.Invalid) {
+	if err := n.Follow(ctx, &catalog.Layout{Meta: layout.Ring{Epoch: 9, Bits: bits, Nodes: half.Nodes, Assign: half.Assign}}); !fault.Is(err, fault.Invalid) {
 		t.Errorf("back to fewer partitions: %v", err)
 	}
 }
@@ -382,7 +382,7 @@ func TestDropGoesOn(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, dir)
 	ring := metatest.EvenRing(1, 1, self)
-	n.follow(t, &control.Layout{Meta: *ring})
+	n.follow(t, &catalog.Layout{Meta: *ring})
 	n.fill(t, 1, rows)
 	half := give(other)
 	half.Nodes = []object.NodeID{other, self}
@@ -400,7 +400,7 @@ func TestDropGoesOn(t *testing.T) {
 	}
 	var at table.Cursor
 	for round := 0; ; round++ {
-		n.follow(t, &control.Layout{Meta: *after, MetaLowsEpoch: 2})
+		n.follow(t, &catalog.Layout{Meta: *after, MetaLowsEpoch: 2})
 		next, _, end, err := n.table.Drop(ctx, at, &gone, 7)
 		if err != nil {
 			t.Fatal(err)
@@ -413,7 +413,7 @@ func TestDropGoesOn(t *testing.T) {
 			break
 		}
 	}
-	n.follow(t, &control.Layout{Meta: *after, MetaLowsEpoch: 2})
+	n.follow(t, &catalog.Layout{Meta: *after, MetaLowsEpoch: 2})
 	n.sweep(t)
 	if got := n.stored(t, "r"); got != kept {
 		t.Errorf("%d rows are left, want %d", got, kept)
@@ -429,7 +429,7 @@ func TestUpgrade(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, dir)
 	ring := metatest.EvenRing(1, 1, self)
-	n.follow(t, &control.Layout{Meta: *ring})
+	n.follow(t, &catalog.Layout{Meta: *ring})
 	n.fill(t, 1, 8)
 	var b kv.Batch
 	b.Delete(record.MembersKey())
@@ -438,11 +438,11 @@ func TestUpgrade(t *testing.T) {
 	}
 	n.stop()
 	n = start(t, dir)
-	n.follow(t, &control.Layout{Meta: *ring})
+	n.follow(t, &catalog.Layout{Meta: *ring})
 	if n.shown(t, 1) != 6 {
 		t.Errorf("%d rows are shown", n.shown(t, 1))
 	}
-	n.follow(t, &control.Layout{Meta: *ring.Begin(give(other)).End(false), MetaLowsEpoch: 2})
+	n.follow(t, &catalog.Layout{Meta: *ring.Begin(give(other)).End(false), MetaLowsEpoch: 2})
 	n.sweep(t)
 	if keys := n.stored(t, "rvcd"); keys != 0 {
 		t.Errorf("%d keys are left", keys)
@@ -462,7 +462,7 @@ func TestAdopt(t *testing.T) {
 	if c, err := n.Counters(ctx, metaapi.Objects, bucket); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("counted without a layout: %+v, %v", c, err)
 	}
-	n.follow(t, &control.Layout{Meta: *ring})
+	n.follow(t, &catalog.Layout{Meta: *ring})
 	adopted := make(chan error, 1)
 	go func() {
 		a, err := n.Adopt(ctx, 2)
@@ -477,7 +477,7 @@ func TestAdopt(t *testing.T) {
 		_, err := n.reads(2, 0)
 		waiting <- err
 	}()
-	n.follow(t, &control.Layout{Meta: *ring.Begin(give(other))})
+	n.follow(t, &catalog.Layout{Meta: *ring.Begin(give(other))})
 	if err := <-adopted; err != nil {
 		t.Error(err)
 	}
@@ -487,12 +487,12 @@ func TestAdopt(t *testing.T) {
 	if reply, err := n.reads(1, 0); err != nil || reply.Code != register.Old || reply.Epoch != 2 {
 		t.Errorf("in an old epoch: %+v, %v", reply, err)
 	}
-	if err := n.Follow(ctx, &control.Layout{Meta: *ring}); !fault.Is(err, fault.Conflict) {
+	if err := n.Follow(ctx, &catalog.Layout{Meta: *ring}); !fault.Is(err, fault.Conflict) {
 		t.Errorf("an older layout: %v", err)
 	}
 	strange := metatest.EvenRing(9, 1, self)
 	strange.Assign = strange.Assign[:1]
-	if err := n.Follow(ctx, &control.Layout{Meta: *strange}); !fault.Is(err, fault.Invalid) {
+	if err := n.Follow(ctx, &catalog.Layout{Meta: *strange}); !fault.Is(err, fault.Invalid) {
 		t.Errorf("a layout of few partitions: %v", err)
 	}
 }
@@ -509,7 +509,7 @@ func TestReplica(t *testing.T) {
 type eager struct{ *node }
 
 func (e *eager) to(epoch uint64) error {
-	err := e.Follow(ctx, &control.Layout{Meta: *metatest.EvenRing(max(epoch, 1), 1, self)})
+	err := e.Follow(ctx, &catalog.Layout{Meta: *metatest.EvenRing(max(epoch, 1), 1, self)})
 	if fault.Is(err, fault.Conflict) {
 		return nil
 	}

@@ -3,7 +3,7 @@ package membership_test
 import (
 	"testing"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -20,7 +20,7 @@ func TestPeer(t *testing.T) {
 // that the node does not serve.
 func TestPeersAreToldOfWhatIsServed(t *testing.T) {
 	n := start(t, t.TempDir())
-	l := &control.Layout{Meta: *metatest.EvenRing(1, 1, self, other)} // the even ones
+	l := &catalog.Layout{Meta: *metatest.EvenRing(1, 1, self, other)} // the even ones
 	n.follow(t, l)
 	served := map[bool]int{}
 	for i := range 40 {

@@ -13,7 +13,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // nominalCapacity of every node: where all are alike only the ratios matter.
@@ -116,7 +116,7 @@ func diskOf(n adminv2.NodeStatus) int64 {
 	return 0
 }
 
-func stores(n adminv2.NodeStatus) bool { return slices.Contains(control.StorageServices, n.Service) }
+func stores(n adminv2.NodeStatus) bool { return slices.Contains(catalog.StorageServices, n.Service) }
 
 // reported returns the storage nodes that are up, once there are enough.
 func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err error) {

@@ -13,7 +13,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // hasStaged says whether there is anything to apply.
@@ -167,7 +167,7 @@ func layoutConfig(c *client) *cobra.Command {
 		Use: "config", Short: "Set copies, zone redundancy, the number of partitions (all staged) or consistency (at once)", Args: cobra.NoArgs,
 		Example: "  hangar layout config --copies 3\n  hangar layout config --redundancy 2\n  hangar layout config --redundancy maximum\n  hangar layout config --partitions 4096\n  hangar layout config --consistency degraded",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			parameters := adminv2.LayoutParameters{Partitions: partitions, Copies: copies, Consistency: control.Consistency(consistency)}
+			parameters := adminv2.LayoutParameters{Partitions: partitions, Copies: copies, Consistency: catalog.Consistency(consistency)}
 			if redundancy != "" {
 				zones, err := strconv.Atoi(redundancy)
 				if redundancy != "maximum" && (err != nil || zones < 1) {

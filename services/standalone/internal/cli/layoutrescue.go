@@ -7,7 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 func layoutRescue(c *client) *cobra.Command {
@@ -49,7 +49,7 @@ func (c *client) rescue(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	a, err := c.post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Parameters: &adminv2.LayoutParameters{Consistency: control.Degraded}})
+	a, err := c.post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Parameters: &adminv2.LayoutParameters{Consistency: catalog.Degraded}})
 	if err != nil {
 		return err
 	}

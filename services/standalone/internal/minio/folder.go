@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // readEnvFile adds the variables of the file that MINIO_CONFIG_ENV_FILE names. They win, as
@@ -66,7 +66,7 @@ func Buckets(dir string) (names []string, notice string, err error) {
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case !e.IsDir() || name[0] == '.' || name == "lost+found":
-		case control.ValidBucketName(name) != nil:
+		case catalog.ValidBucketName(name) != nil:
 			others = append(others, name)
 		default:
 			names = append(names, name)

@@ -1,4 +1,4 @@
-package control
+package catalog
 
 import (
 	"bytes"
@@ -25,9 +25,9 @@ func (b *Bucket) RuleTagOf(sealed string) (setting.Tag, bool) {
 	return setting.Tag{}, false
 }
 
-// sealRuleTags brings RuleTags up to the rules, as far as the ring has keys of tags. A tag that is
+// SealRuleTags brings RuleTags up to the rules, as far as the ring has keys of tags. A tag that is
 // missing there only keeps its rule from deleting.
-func (b *Bucket) sealRuleTags(ring *sealkey.Ring) (changed bool) {
+func (b *Bucket) SealRuleTags(ring *sealkey.Ring) (changed bool) {
 	asked := map[setting.Tag]bool{}
 	var tags []setting.Tag
 	for _, rule := range b.Lifecycle {

@@ -1,6 +1,7 @@
-package control
+package catalog
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -119,7 +120,7 @@ func (l *Layout) Replace(old, by object.NodeID, now time.Time) (Layout, error) {
 		return Layout{}, fault.New(fault.NotFound, "node %s has no role", old)
 	}
 	p.Roles[i].Node = by
-	sortRoles(p.Roles)
+	SortRoles(p.Roles)
 	replaced := func(r *layout.Ring) layout.Assignment {
 		nodes := slices.Clone(r.Nodes)
 		if i := slices.Index(nodes, old); i >= 0 {
@@ -142,7 +143,7 @@ func (l *Layout) Replace(old, by object.NodeID, now time.Time) (Layout, error) {
 // is nothing to change.
 func (l *Layout) TakeLows(epoch uint64, lows map[layout.Partition]register.Tag) error {
 	if !l.Meta.Joint() || l.Meta.Epoch != epoch || l.MetaLowsEpoch >= epoch {
-		return errUnchanged
+		return ErrUnchanged
 	}
 	merged := maps.Clone(l.MetaLows)
 	if merged == nil {
@@ -168,7 +169,7 @@ func (l *Layout) EndRing(service string, epoch uint64) error {
 	ring := l.Ring(service)
 	switch {
 	case !ring.Joint() || ring.Epoch != epoch:
-		return errUnchanged
+		return ErrUnchanged
 	case service == ServiceMeta && l.MetaLowsEpoch != epoch:
 		return fault.New(fault.Conflict, "the low marks of epoch %d are not written down", epoch)
 	}
@@ -208,7 +209,7 @@ func (l *Layout) Abort(version uint64) error {
 		}
 		l.Roles = roles
 	}
-	sortRoles(l.Roles)
+	SortRoles(l.Roles)
 	l.ZoneRedundancy = l.Change.ZoneRedundancyBefore
 	l.Change, l.AbortedVersion = nil, version
 	l.Version++
@@ -231,7 +232,7 @@ func (l *Layout) Skip(version uint64, nodes []object.NodeID) error {
 		}
 	}
 	if len(l.Change.Skip) == known {
-		return errUnchanged
+		return ErrUnchanged
 	}
 	slices.SortFunc(l.Change.Skip, func(a, b object.NodeID) int { return slices.Compare(a[:], b[:]) })
 	for _, s := range StorageServices {
@@ -240,4 +241,11 @@ func (l *Layout) Skip(version uint64, nodes []object.NodeID) error {
 		}
 	}
 	return nil
+}
+
+// SortRoles puts roles into their canonical order.
+func SortRoles(roles []Role) {
+	slices.SortFunc(roles, func(a, b Role) int {
+		return cmp.Or(cmp.Compare(a.Service, b.Service), slices.Compare(a.Node[:], b.Node[:]))
+	})
 }

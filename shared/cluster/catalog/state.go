@@ -1,14 +1,15 @@
-// Package control is the cluster's control state: layout, buckets, aliases,
-// keys, permissions, admin tokens. It is small, read by every request and
-// written rarely. It lives in one JetStream key-value bucket, is changed only
-// by compare-and-set, and is mirrored in memory by every process, so that no
-// request asks for it over the network.
-package control
+// Package catalog has the records of the control state, and the rules that each record keeps
+// by itself: the cluster, its layout, buckets, access keys, admin tokens. It does no I/O;
+// package control stores and mirrors the records.
+package catalog
 
 import (
+	"errors"
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -114,7 +115,8 @@ type Key struct {
 	Account *Account `json:"account,omitempty"`
 }
 
-func (k Key) readableFrom() feature.Level {
+// ReadableFrom is the feature level that a reader of the record must know.
+func (k Key) ReadableFrom() feature.Level {
 	switch {
 	case k.Parent != "":
 		return feature.Accounts // others would take the limit for a right
@@ -162,7 +164,8 @@ type Bucket struct {
 	setting.Settings
 }
 
-func (b Bucket) readableFrom() feature.Level { return max(b.Settings.Level(), b.remotesLevel()) }
+// ReadableFrom is the feature level that a reader of the record must know.
+func (b Bucket) ReadableFrom() feature.Level { return max(b.Settings.Level(), b.remotesLevel()) }
 
 // Role is what an operator says about a node.
 type Role struct {
@@ -281,4 +284,19 @@ func (t *Token) Allows(operation string) bool {
 // Alias is the record of a global name.
 type Alias struct {
 	Bucket object.BucketID `json:"bucket"`
+}
+
+// ErrUnchanged says that a change leaves its record as it is, so nothing is to be written.
+var ErrUnchanged = errors.New("unchanged")
+
+// Ages is how far the data of storage nodes had come when they were last heard, by
+// node id. A node whose data is younger holds an old copy of it.
+type Ages struct {
+	Nodes map[string]nodeapi.Age `json:"nodes"`
+}
+
+// Lines are the limits of background work, by zone. Processes of earlier versions do not look
+// at them, and work without.
+type Lines struct {
+	Zones map[string]allowance.Line `json:"zones,omitempty"`
 }

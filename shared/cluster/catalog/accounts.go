@@ -1,0 +1,102 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/policy"
+)
+
+// Account is what administrators set of an access key in MinIO's way.
+type Account struct {
+	// Owner says that the configuration names the key as that of the store's owner, who may
+	// do everything: MinIO's root user.
+	Owner bool `json:"owner,omitempty"`
+	// Policies are the names of those attached to the key.
+	Policies []string `json:"policies,omitempty"`
+	// Joined says that the key's Policy is what these and those of its groups say together.
+	// Such a policy gives all that it names, also what else only owners of a bucket may.
+	Joined bool `json:"joined,omitempty"`
+	// Administrator says that one of these policies lets the key administrate.
+	Administrator bool `json:"administrator,omitempty"`
+	// Disabled keys have expired; Until is when the key expires once it is enabled again.
+	Disabled bool       `json:"disabled,omitempty"`
+	Until    *time.Time `json:"until,omitempty"`
+	// Description is for people.
+	Description string `json:"description,omitempty"`
+}
+
+// Administrates reports whether the key may change users, policies and quotas.
+func (k *Key) Administrates() bool {
+	return k.Parent == "" && k.Account != nil && (k.Account.Owner || k.Account.Administrator)
+}
+
+// Governed reports whether the key's policy was attached in MinIO's way: see Account.Joined.
+func (k *Key) Governed() bool { return k.Parent == "" && k.Account != nil && k.Account.Joined }
+
+// Disable takes the key out of use at now, or puts it back.
+func (k *Key) Disable(disabled bool, now time.Time) {
+	if disabled == (k.Account != nil && k.Account.Disabled) {
+		return
+	}
+	a := k.account()
+	switch {
+	case disabled:
+		now = now.UTC()
+		a.Until, k.Expiration = k.Expiration, &now
+	default:
+		k.Expiration, a.Until = a.Until, nil
+	}
+	a.Disabled = disabled
+}
+
+// account is Account to be changed.
+func (k *Key) account() *Account {
+	a := *cmp.Or(k.Account, &Account{}) // records are shared
+	k.Account = &a
+	return &a
+}
+
+// ChangeAccount applies change to what administrators set of a key.
+func (k *Key) ChangeAccount(change func(*Account)) { change(k.account()) }
+
+// NamedPolicy is a policy that can be attached to keys and groups.
+type NamedPolicy struct {
+	// Text is what somebody wrote for MinIO: see policy.OfMinIO.
+	Text    json.RawMessage `json:"text"`
+	Created time.Time       `json:"created"`
+	Updated time.Time       `json:"updated"`
+}
+
+// Group is a number of access keys that have the same policies.
+type Group struct {
+	Members  []string  `json:"members"`
+	Policies []string  `json:"policies,omitempty"`
+	Disabled bool      `json:"disabled,omitempty"`
+	Updated  time.Time `json:"updated"`
+}
+
+// What an error is about, wrapped in a *fault.Error.
+var (
+	ErrNoSuchPolicy = errors.New("no such policy")
+	ErrNoSuchGroup  = errors.New("no such group")
+)
+
+// ValidName refuses what cannot name a policy or a group.
+func ValidName(what, name string) error {
+	if len(name) > 128 || !keyID.MatchString(name) {
+		return fault.New(fault.Invalid, "the name of a %s has 1 to 128 letters, digits, dots, hyphens and underscores; no dot first, last or after a dot", what)
+	}
+	return nil
+}
+
+// NoSuchGroup is the error for a group that does not exist.
+func NoSuchGroup(name string) error { return fault.Wrap(fault.NotFound, ErrNoSuchGroup, "%q", name) }
+
+// Gives is View.Gives for a bucket by its names.
+func (k *Key) Gives(names []string, action string) bool {
+	return k.Governed() && k.Policy != nil && k.Policy.Judge(&policy.Request{Action: action, Principal: k.ID, Buckets: names}) == policy.Allowed
+}

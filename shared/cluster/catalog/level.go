@@ -1,0 +1,21 @@
+package catalog
+
+import (
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+// ReadableFrom is the feature level that a reader of the record must know.
+func (c Cluster) ReadableFrom() feature.Level { return c.Level }
+
+// Require refuses what needs a feature level that the cluster has not reached yet.
+// what begins the sentence, such as "Versioning". Errors: NotImplemented.
+func (c Cluster) Require(l feature.Level, what string) error {
+	if c.Level >= l {
+		return nil
+	}
+	if l > feature.Newest {
+		return fault.New(fault.NotImplemented, "%s is not implemented.", what)
+	}
+	return fault.New(fault.NotImplemented, "%s needs feature level %d and the cluster is at %d: upgrade all of its processes first, hangar status names those that are old.", what, l, c.Level)
+}
