@@ -231,6 +231,7 @@ var changing = []struct {
 	{regexp.MustCompile(`\b\d{8,}\b`), "NUMBER"},
 	{regexp.MustCompile(`(\S) {3,}`), "$1  "},
 	{regexp.MustCompile(`other +\d+ +0 +0`), "other  0  0  0"}, // rows of the audit log and of usage come in their own time
+	{regexp.MustCompile(`("tableName": "other",\s+"items": )\d+(,\s+"merkleItems": )\d+`), "${1}0${2}0"},
 	{regexp.MustCompile(` +\n`), "\n"},
 }
 
