@@ -40,7 +40,7 @@ linters:
         - fmt.Fprintf(os.Stderr)
         - fmt.Fprintln(os.Stderr)
     misspell:
-      ignore-rules: [transferer]
+      ignore-rules: [transferer, mosquitto]
     revive:
       rules:
         - name: exported

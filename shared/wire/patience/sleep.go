@@ -18,6 +18,17 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
+// Doze returns after d, or earlier when ctx ends or something comes from woken, which may be nil.
+func Doze(ctx context.Context, d time.Duration, woken <-chan struct{}) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-woken:
+	case <-ctx.Done():
+	}
+}
+
 // SleepAbout is Sleep for a time between a half and one and a half of d, so that processes
 // that failed together do not try again together.
 func SleepAbout(ctx context.Context, d time.Duration) error { return Sleep(ctx, d/2+rand.N(d)) }

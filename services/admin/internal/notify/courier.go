@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -70,14 +71,14 @@ func (c *courier) run(ctx context.Context) {
 			if !c.wanted() && c.forgotten(ctx) && c.s.end(c) {
 				return
 			}
-			sleep(ctx, standBy, nil)
+			patience.Doze(ctx, standBy, nil)
 			continue
 		}
 		c.locate()
 		c.note(ctx)
 		wanted := c.wanted()
 		if !wanted { // gateways hear of that a little later, and leave notes until then
-			sleep(ctx, lastCall, nil)
+			patience.Doze(ctx, lastCall, nil)
 		}
 		sent, err := c.pass(ctx)
 		switch {
@@ -86,16 +87,16 @@ func (c *courier) run(ctx context.Context) {
 		case sent > 0:
 			last, pause = time.Now(), firstPause
 			if err != nil {
-				sleep(ctx, pause, nil)
+				patience.Doze(ctx, pause, nil)
 			}
 		case err != nil:
-			sleep(ctx, pause, nil)
+			patience.Doze(ctx, pause, nil)
 			pause = min(2*pause, longestPause)
 		case !wanted && c.forget(ctx) && c.s.end(c): // what was acknowledged before has been told
 			return
 		default:
 			const share = 10
-			sleep(ctx, min(max(time.Since(last)/share, shortRest), longRest), c.woken)
+			patience.Doze(ctx, min(max(time.Since(last)/share, shortRest), longRest), c.woken)
 		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Options are what a Sender stands on. All are required.
@@ -78,7 +79,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		}
 		// With many buckets a look takes a while, and should not follow every change.
 		const share = 50
-		sleep(ctx, share*time.Since(began), nil)
+		patience.Doze(ctx, share*time.Since(began), nil)
 		select {
 		case <-updated:
 		case <-ctx.Done():
@@ -251,16 +252,5 @@ func (s *Sender) Known() (names []string) {
 func (s *Sender) Close() {
 	for _, t := range s.o.Targets {
 		t.Close()
-	}
-}
-
-// sleep returns after a while, or when ctx ends or something comes from woken.
-func sleep(ctx context.Context, d time.Duration, woken <-chan struct{}) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-woken:
-	case <-ctx.Done():
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Route is what one target is to hear of: the changes in a bucket, or an audit log.
@@ -124,7 +125,7 @@ func (s *Sender) resume(ctx context.Context, working *sync.WaitGroup) {
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
 		noted, err := Noted(ctx, s.o.Rows)
 		if err != nil {
-			sleep(ctx, pause, nil)
+			patience.Doze(ctx, pause, nil)
 			continue
 		}
 		for r := range noted {

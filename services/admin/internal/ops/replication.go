@@ -224,13 +224,12 @@ func (o *Ops) try(ctx context.Context, b *catalog.Bucket, r *catalog.Remote, in 
 // begun earlier may have passed an object that was written without a note.
 func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(*catalog.Bucket) error) (*catalog.Bucket, Receipt, error) {
 	var changed []string
-	ask := func(b *catalog.Bucket) error {
+	ask := func(b *catalog.Bucket) {
 		for _, id := range changed {
 			if r := b.Remote(id); r != nil {
 				r.Round++
 			}
 		}
-		return nil
 	}
 	b, rev, err := o.store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		before := map[string]setting.Replication{}
@@ -246,13 +245,14 @@ func (o *Ops) updateRoutes(ctx context.Context, id object.BucketID, change func(
 				changed = append(changed, r.ID)
 			}
 		}
-		return cmp.Or(b.ValidDestinations(), ask(b))
+		ask(b)
+		return b.ValidDestinations()
 	})
 	receipt, err := o.done(ctx, rev, err)
 	if err != nil || len(changed) == 0 {
 		return b, receipt, err
 	}
-	b, rev, err = o.store.UpdateBucket(ctx, id, ask)
+	b, rev, err = o.store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error { ask(b); return nil })
 	receipt, err = o.done(ctx, rev, err)
 	return b, receipt, err
 }

@@ -89,7 +89,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 func (k *Keeper) tend(ctx context.Context) error {
 	v := k.Mirror.View()
 	if k.Mirror.Doubt() != nil || v.Cluster.ID == "" || !v.Seals().Seals() {
-		return nil
+		return nil //nolint:nilerr // a state in doubt is not acted on; the next look comes soon
 	}
 	if !v.Seals().Begun() {
 		if k.obstacle(v) != "" {

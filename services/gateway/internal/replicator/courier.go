@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // courier watches over one target of a bucket, and works a shift when there is work that no other
@@ -77,8 +78,8 @@ func (c *courier) run(ctx context.Context) {
 		}
 		// However many writes wake the courier, it reads a few rows a second.
 		least := min(rest, c.r.times.busy)
-		sleep(ctx, least, nil)
-		sleep(ctx, rest-least, c.woken)
+		patience.Doze(ctx, least, nil)
+		patience.Doze(ctx, rest-least, c.woken)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // follow copies the changes that wait until there have been none for a while.
@@ -32,7 +33,7 @@ func (s *shift) follow(ctx context.Context) error {
 		case !comparison && !retry && time.Since(worked) >= s.times.linger:
 			return cmp.Or(s.abandon(ctx), errIdle)
 		}
-		if sleep(ctx, s.times.busy, nil); ctx.Err() != nil {
+		if patience.Doze(ctx, s.times.busy, nil); ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}

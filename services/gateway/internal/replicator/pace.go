@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 var errShut = errors.New("the limit allows nothing at this hour")
@@ -76,7 +77,7 @@ func (p *pacedReader) Read(b []byte) (int, error) {
 	}
 	n, err := p.r.Read(b)
 	if rate != nil {
-		sleep(p.ctx, p.shift.pace.book(n, *rate), nil)
+		patience.Doze(p.ctx, p.shift.pace.book(n, *rate), nil)
 	}
 	p.shift.r.count(p.shift.remote.Name, Count{Bytes: int64(n)})
 	return n, err

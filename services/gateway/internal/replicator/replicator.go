@@ -22,6 +22,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Source holds the originals: see objects.Service.
@@ -111,7 +112,7 @@ func (r *Replicator) Run(ctx context.Context, source Source) error {
 			r.start(ctx, &working, v, source)
 		}
 		const share = 50 // with many buckets a look takes a while
-		sleep(ctx, max(r.times.view, share*time.Since(began)), nil)
+		patience.Doze(ctx, max(r.times.view, share*time.Since(began)), nil)
 	}
 	return nil
 }
@@ -184,15 +185,4 @@ func (r *Replicator) Counts() map[string]Count {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return maps.Clone(r.counts)
-}
-
-// sleep returns after a while, or when ctx ends or something comes from woken.
-func sleep(ctx context.Context, d time.Duration, woken <-chan struct{}) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-woken:
-	case <-ctx.Done():
-	}
 }

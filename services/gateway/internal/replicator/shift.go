@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
@@ -110,8 +111,8 @@ func (s *shift) run(ctx context.Context) error {
 // take the lease, so that two gateways do not send at once.
 func (s *shift) renew(ctx context.Context) error {
 	for renewed := time.Now(); ; {
-		if sleep(ctx, s.times.busy, nil); ctx.Err() != nil {
-			return nil
+		if patience.Sleep(ctx, s.times.busy) != nil {
+			return nil //nolint:nilerr // the end of ctx is the ordinary end of a shift
 		}
 		if !reflect.DeepEqual(s.courier.order(), s.order) {
 			return errChanged
@@ -224,7 +225,7 @@ func (s *shift) chores(ctx context.Context) (err error) {
 		case retry:
 			err = s.retry(ctx)
 		default:
-			sleep(ctx, s.times.busy, nil)
+			patience.Doze(ctx, s.times.busy, nil)
 		}
 	}
 	return err

@@ -39,32 +39,32 @@ func elementsOf(r *objects.Refusal) []string {
 	if r.OfSource {
 		condition = hdrCopySource + "-" + condition
 	}
-	switch r.Err { //nolint:errorlint // the field holds one of these, unwrapped
-	case objects.ErrNoSuchKey:
+	switch {
+	case errors.Is(r, objects.ErrNoSuchKey):
 		return []string{"Key", r.Key}
-	case objects.ErrNoSuchVersion:
+	case errors.Is(r, objects.ErrNoSuchVersion):
 		return []string{"Key", r.Key, "VersionId", r.Version}
-	case objects.ErrInvalidVersion:
+	case errors.Is(r, objects.ErrInvalidVersion):
 		return []string{"ArgumentName", "versionId", "ArgumentValue", r.Version}
-	case objects.ErrDeleteMarker:
+	case errors.Is(r, objects.ErrDeleteMarker):
 		return []string{"ResourceType", "DeleteMarker"}
-	case objects.ErrNoSuchUpload, objects.ErrInvalidPartOrder:
+	case errors.Is(r, objects.ErrNoSuchUpload), errors.Is(r, objects.ErrInvalidPartOrder):
 		return []string{"UploadId", r.Upload}
-	case objects.ErrInvalidPart:
+	case errors.Is(r, objects.ErrInvalidPart):
 		return []string{"UploadId", r.Upload, "PartNumber", part, "ETag", r.ETag}
-	case objects.ErrInvalidPartNum:
+	case errors.Is(r, objects.ErrInvalidPartNum):
 		return []string{"PartNumberRequested", part, "ActualPartCount", strconv.Itoa(r.Parts)}
-	case objects.ErrEntityTooSmall:
+	case errors.Is(r, objects.ErrEntityTooSmall):
 		return []string{"ProposedSize", size, "MinSizeAllowed", limit, "PartNumber", part, "ETag", r.ETag}
-	case objects.ErrEntityTooLarge:
+	case errors.Is(r, objects.ErrEntityTooLarge):
 		return []string{"ProposedSize", size, "MaxSizeAllowed", limit}
-	case objects.ErrInvalidRange:
+	case errors.Is(r, objects.ErrInvalidRange):
 		return []string{"ActualObjectSize", size}
-	case objects.ErrCopyRange:
+	case errors.Is(r, objects.ErrCopyRange):
 		return []string{"ArgumentName", "x-amz-copy-source-range", "ArgumentValue", fmt.Sprintf("bytes=%d-%d", r.Range.First, r.Range.Last)}
-	case objects.ErrCondition:
+	case errors.Is(r, objects.ErrCondition):
 		return []string{"Condition", condition}
-	case objects.ErrConflict:
+	case errors.Is(r, objects.ErrConflict):
 		return []string{"Condition", condition, "Key", r.Key}
 	}
 	return nil

@@ -52,6 +52,7 @@ func TestExamplesParse(t *testing.T) {
 	every(cli.New("test", standalone.Commands("test")), func(cmd *cobra.Command) {
 		for line := range strings.Lines(cmd.Example) {
 			_, command, _ := strings.Cut(strings.TrimSpace(line), "hangar ")
+			command, _, _ = strings.Cut(command, " > ") // the rest is the shell's
 			if !strings.Contains(command, "'") {
 				command = strings.ReplaceAll(command, `"`, "'")
 			}

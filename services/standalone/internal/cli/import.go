@@ -228,7 +228,7 @@ func each(pause time.Duration, show func(migrate.Copied)) func(migrate.Copied) {
 
 // admit lets the key into a bucket that is there already.
 func (c *client) admit(cmd *cobra.Command, key, name string, needed bool) error {
-	b, err := fetch[struct{ ID string }](c, cmd, "GetBucketInfo", url.Values{"globalAlias": {name}})
+	b, err := fetch[adminv2.BucketInfo](c, cmd, "GetBucketInfo", url.Values{"globalAlias": {name}})
 	if missing, ok := errors.AsType[*adminclient.Error](err); ok && missing.Missing() && !needed {
 		return nil // it will be made
 	}

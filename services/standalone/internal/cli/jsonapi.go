@@ -53,7 +53,7 @@ and a body takes the body as the member "body".`,
 
 // asking are operations that change nothing and are asked with POST, since they
 // have a body.
-var asking = []string{"GetBlockInfo", "GetUsage", "GetWorkerInfo", "GetWorkerVariable", "ListWorkers"}
+var asking = []string{"GetBlockInfo", "GetWorkerInfo", "GetWorkerVariable", "ListWorkers"}
 
 // methodOf is the HTTP method of an operation.
 func methodOf(op string) string {
@@ -67,15 +67,19 @@ func methodOf(op string) string {
 
 // operations are those of the Admin API that a shell offers.
 var operations = []string{
-	"ChangeSealKey", "GetSealStatus", "SteerSealing",
-	"AbortClusterLayoutChange", "AddBucketAlias", "AllowBucketKey", "ApplyClusterLayout", "CleanupIncompleteUploads",
-	"ClusterLayoutSkipDeadNodes", "ConnectClusterNodes", "CreateAdminToken", "CreateBucket", "CreateConsoleLink", "CreateKey", "CreateMetadataSnapshot",
-	"DeleteAdminToken", "DeleteBucket", "DeleteKey", "DenyBucketKey", "DropEvents", "EndOldSecret", "ExportControlRecords", "ExportRowHeads", "ExportRows", "GetAdminTokenInfo", "GetBlockInfo", "GetBucketInfo",
-	"GetClusterHealth", "GetClusterHistory", "GetClusterLayout", "GetClusterLayoutHistory", "GetClusterStatistics", "GetClusterStatus",
-	"GetCurrentAdminTokenInfo", "GetKeyInfo", "GetNodeInfo", "GetNodeStatistics", "GetWorkerInfo", "GetWorkerVariable",
-	"ImportControlRecords", "ImportKey", "ImportRows", "InitCluster", "InspectObject", "InviteMachine", "LaunchRepairOperation", "ListAdminTokens", "ListAuditEntries", "ListBlockErrors", "ListBuckets", "ListBucketsInfo", "ListDeletedObjects", "ListEventRoutes", "ListKeys", "ListKeysInfo", "ListMachines",
-	"ListObjectVersions", "ListWorkers", "PlanCluster", "PreviewClusterLayoutChanges", "PurgeBlocks", "ReferenceBlocks", "RemoveBucketAlias", "RemoveMachine", "RenewKey", "RetryBlockResync", "RestoreObjects", "RevertClusterLayout",
-	"SendTestEvent", "SetWorkerVariable", "SetZoneLimit", "UpdateAdminToken", "UpdateBucket", "UpdateClusterLayout", "UpdateKey",
+	"AbortClusterLayoutChange", "AddBucketAlias", "AllowBucketKey", "ApplyClusterLayout", "ChangeSealKey", "CleanupIncompleteUploads",
+	"ClusterLayoutSkipDeadNodes", "CompareReplicationTarget", "ConnectClusterNodes", "CreateAdminToken", "CreateBucket",
+	"CreateConsoleLink", "CreateKey", "CreateMetadataSnapshot", "DeleteAdminToken", "DeleteBucket", "DeleteKey", "DenyBucketKey",
+	"DropEvents", "EndOldSecret", "ExportControlRecords", "ExportRowHeads", "ExportRows", "GetAdminTokenInfo", "GetBlockInfo",
+	"GetBucketInfo", "GetClusterHealth", "GetClusterHistory", "GetClusterLayout", "GetClusterLayoutHistory", "GetClusterStatistics",
+	"GetClusterStatus", "GetCurrentAdminTokenInfo", "GetKeyInfo", "GetNodeInfo", "GetNodeStatistics", "GetReplicationStatus",
+	"GetSealStatus", "GetUsage", "GetWorkerInfo", "GetWorkerVariable", "ImportControlRecords", "ImportKey", "ImportRows", "InitCluster",
+	"InspectObject", "InviteMachine", "LaunchRepairOperation", "ListAdminTokens", "ListAuditEntries", "ListBlockErrors", "ListBuckets",
+	"ListBucketsInfo", "ListDeletedObjects", "ListEventRoutes", "ListKeys", "ListKeysInfo", "ListMachines", "ListObjectVersions",
+	"ListReplicationTargets", "ListWorkers", "PlanCluster", "PreviewClusterLayoutChanges", "PurgeBlocks", "ReferenceBlocks",
+	"RemoveBucketAlias", "RemoveMachine", "RemoveReplicationTarget", "RenewKey", "RestoreObjects", "RetryBlockResync",
+	"RevertClusterLayout", "SendTestEvent", "SetReplicationTarget", "SetWorkerVariable", "SetZoneLimit", "SteerSealing",
+	"UpdateAdminToken", "UpdateBucket", "UpdateClusterLayout", "UpdateKey",
 }
 
 // rawRequest turns an operation and its parameters into a request: operations

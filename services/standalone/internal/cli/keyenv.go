@@ -33,14 +33,11 @@ func keyEnv(c *client) *cobra.Command {
 			if k.SecretAccessKey == nil {
 				return errors.New("this admin token may not see secrets")
 			}
-			type node struct {
-				ConnectionParameters struct{ Region, S3Endpoint string }
-			}
-			all, err := fetch[struct{ Success map[string]node }](c, cmd, "GetNodeInfo", url.Values{"node": {"self"}})
+			all, err := fetch[adminv2.PerNode[adminv2.NodeInfo]](c, cmd, "GetNodeInfo", url.Values{"node": {"self"}})
 			if err != nil {
 				return err
 			}
-			var at node
+			var at adminv2.NodeInfo
 			for _, self := range all.Success {
 				at = self
 			}

@@ -13,7 +13,7 @@ import (
 
 func sealCommand(c *client) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "seal", GroupID: "care", Short: "Keep what is stored from those who have the disks",
+		Use: "seal", GroupID: "care", Short: "Manage encryption at rest",
 		Example: "  hangar seal key new seal.key\n  hangar seal status",
 	}
 	key := &cobra.Command{

@@ -35,7 +35,7 @@ func (p Part) Validate() error {
 			return fmt.Errorf("there is no service %q: choose among %s", s, strings.Join(all, ", "))
 		}
 	}
-	if p.Witness && !(p.Runs(Meta) && p.Runs(Blocks)) {
+	if p.Witness && (!p.Runs(Meta) || !p.Runs(Blocks)) {
 		return errors.New("a witness needs the services meta and blocks")
 	}
 	return nil

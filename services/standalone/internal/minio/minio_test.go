@@ -3,6 +3,8 @@ package minio
 import (
 	"errors"
 	"flag"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +28,7 @@ func TestTable(t *testing.T) {
 	}
 	var want strings.Builder
 	want.WriteString(before + begin)
-	if err := Markdown(&want); err != nil {
+	if err := markdown(&want); err != nil {
 		t.Fatal(err)
 	}
 	want.WriteString(end + after)
@@ -185,4 +187,26 @@ func TestFolders(t *testing.T) {
 	if _, err := Store(dir); err == nil || !strings.Contains(err.Error(), "hangar import") {
 		t.Errorf("a store of MinIO: %v", err)
 	}
+}
+
+// markdown writes the table of settings for the documentation.
+func markdown(w io.Writer) error {
+	var b strings.Builder
+	b.WriteString("| MinIO | Hangar | If it is not set | |\n|---|---|---|---|\n")
+	for _, s := range Settings {
+		names := make([]string, 0, len(s.Names)+1)
+		if s.Flag != "" {
+			names = append(names, "`--"+s.Flag+"`")
+		}
+		for _, name := range s.Names {
+			names = append(names, "`"+name+"`")
+		}
+		without := "nothing"
+		if s.Default != "" {
+			without = "`" + s.Default + "`"
+		}
+		fmt.Fprintf(&b, "| %s | `%s` | %s | %s |\n", strings.Join(names, ", "), s.Becomes, without, s.Note)
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
 }

@@ -2,8 +2,6 @@ package minio
 
 import (
 	"crypto/rand"
-	"fmt"
-	"io"
 	"net"
 	"strings"
 )
@@ -89,26 +87,4 @@ func metricsReaders(kind string) string {
 		return kind
 	}
 	return "jwt"
-}
-
-// Markdown writes the table of settings for the documentation.
-func Markdown(w io.Writer) error {
-	var b strings.Builder
-	b.WriteString("| MinIO | Hangar | If it is not set | |\n|---|---|---|---|\n")
-	for _, s := range Settings {
-		names := make([]string, 0, len(s.Names)+1)
-		if s.Flag != "" {
-			names = append(names, "`--"+s.Flag+"`")
-		}
-		for _, name := range s.Names {
-			names = append(names, "`"+name+"`")
-		}
-		without := "nothing"
-		if s.Default != "" {
-			without = "`" + s.Default + "`"
-		}
-		fmt.Fprintf(&b, "| %s | `%s` | %s | %s |\n", strings.Join(names, ", "), s.Becomes, without, s.Note)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }
