@@ -2,13 +2,14 @@
 # Builds the programs of earlier releases from the history into .tools, each once: of the
 # first, and of the first whose buckets keep versions. Tests run them beside the present
 # ones. A shallow clone fetches those commits; where they cannot be had, these tests are
-# skipped, or fail if HANGAR_TEST_REQUIRE_RELEASED is set.
+# skipped, or fail if HANGAR_TEST_REQUIRE_RELEASED is set. HANGAR_TEST_UPGRADE_FROM names one more
+# commit to build.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-for commit in b78d760675fb797313c65119dd5c00bee089d432 24bd709b2ad92c08fedfc83129bdc3a5ba37737b; do
+for commit in b78d760675fb797313c65119dd5c00bee089d432 24bd709b2ad92c08fedfc83129bdc3a5ba37737b ${HANGAR_TEST_UPGRADE_FROM:-}; do
 	name=${commit:0:7} out=$root/.tools/${commit:0:7}
 	[ -x "$out/hangar" ] && continue
 	if ! git -C "$root" cat-file -e "$commit^{tree}" 2>/dev/null &&

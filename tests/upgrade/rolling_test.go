@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -126,8 +127,9 @@ func replace(ctx context.Context, c *fleet.Fleet, name, bin string) error {
 }
 
 // TestRollingUpgradeKeepsVersions is the same in a bucket with versions, tags and locks.
+// HANGAR_TEST_UPGRADE_FROM names another commit to begin with, by its first seven digits.
 func TestRollingUpgradeKeepsVersions(t *testing.T) {
-	old, now := released(t, versioned), filepath.Dir(harness.Bin(t, "hangar"))
+	old, now := released(t, cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), versioned)), filepath.Dir(harness.Bin(t, "hangar"))
 	c, err := consistency.Start(t, consistency.Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: old})
 	if err != nil {
 		t.Fatal(err)
