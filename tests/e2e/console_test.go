@@ -321,6 +321,7 @@ func TestConsoleGrantsAFolder(t *testing.T) {
 	p.script(`document.querySelector('td a').click()`)
 	p.shows("U+202E")
 	p.script(`document.querySelector('td button').click()`)
+	p.shows("Close") // the preview, whose button is meant and not that of the row
 	p.press("Share")
 	p.shows("scanner, is deleted or loses access")
 	link := p.script(`return document.querySelector('dialog:last-of-type pre').innerText`)

@@ -290,6 +290,8 @@ page:operations/layout() {
 
 page:operations/minio-disks() { leave_all 'needs drives that MinIO wrote: TestImportDrives'; }
 
+page:operations/minio-replication() { leave_all 'needs a MinIO and mc: TestMinIOReplicates and TestImportBesideReplication in make clients-test'; }
+
 page:operations/recovery() {
 	leave 'make restore-control' "$containers"
 	leave 'control restore --nats' 'needs separate NATS servers that lost their data: tests/drills'
