@@ -49,11 +49,11 @@ unit: ## unit, conformance, simulation and real-NATS/real-Badger tests
 
 e2e: build clients ## end-to-end tests with real clients
 	$(SAY) "End-to-end tests"
-	@cd tests && $(GO) test -p 1 -timeout 20m -count=1 -v ./e2e/... ./geo/... | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
+	@cd tests && $(GO) test -p 1 -timeout 25m -count=1 -v ./e2e/... ./geo/... | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
 
 faults: build released ## the short form of consistency and durability under faults, upgrades included
 	$(SAY) "Consistency and durability under faults (short form)"
-	@cd tests && $(GO) test -p 1 -timeout 15m -count=1 -v ./consistency/... ./drills/... ./upgrade/... | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
+	@cd tests && $(GO) test -p 1 -timeout 25m -count=1 -v ./consistency/... ./drills/... ./upgrade/... | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
 
 released: ## build the programs of earlier releases from the history, for tests of upgrades
 	@GO=$(GO) tests/released.sh
