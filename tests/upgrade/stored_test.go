@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -85,7 +86,7 @@ func (s *store) compareLoad(ctx context.Context, load map[string]int) {
 }
 
 // newest is feature.Newest. Tests use the server's packages as little as users do.
-const newest = 12
+const newest = int(feature.Newest)
 
 func (s *store) awaitLevel(ctx context.Context, want int) {
 	s.t.Helper()
