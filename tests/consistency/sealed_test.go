@@ -61,6 +61,9 @@ func TestSealedUnderFaults(t *testing.T) {
 // TestOldDataIsSealedUnderFaults: a cluster gets its root key while clients use it, and processes
 // are killed while the old data is sealed.
 func TestOldDataIsSealedUnderFaults(t *testing.T) {
+	if !long() {
+		t.Skip("part of the long form: the sealing gives way to the clients, and takes minutes")
+	}
 	file, env := keyFile(t)
 	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Env: env, Brokers: true})
 	if err != nil {
@@ -99,7 +102,7 @@ func TestOldDataIsSealedUnderFaults(t *testing.T) {
 		return awaitSealed(ctx, admin, n)
 	}
 	load := Load{Registers: 4, Readers: 1, Keys: 3, Writers: 2, Listers: 1, Objects: 3, Items: 2, Think: 30 * time.Millisecond}
-	endure(t, Run{Cluster: c, Plan: plan.Plan{Seed: s}, Load: load, Script: script}, time.Minute)
+	endure(t, Run{Cluster: c, Plan: plan.Plan{Seed: s}, Load: load, Script: script}, 10*time.Minute)
 }
 
 // awaitSealed waits until the secrets are sealed and a round through the old data has ended. A
