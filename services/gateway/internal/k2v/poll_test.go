@@ -312,7 +312,7 @@ func TestManyPolls(t *testing.T) {
 		return []byte(b.String())
 	}()
 	e.do("GET /my_bucket/root?sort_key=a", "") // all that is made once is made
-	before := inUse()
+	heapBefore, stacksBefore := inUse()
 	conns := make([]net.Conn, many)
 	for i := range conns {
 		c, err := net.Dial("tcp", e.addr)
@@ -326,10 +326,11 @@ func TestManyPolls(t *testing.T) {
 		conns[i] = c
 	}
 	e.parked(many)
-	each := (inUse() - before) / int64(many)
-	t.Logf("%d polls wait, %d bytes each, both ends of the connection included", many, each)
-	if each > 6<<10 && !testing.Short() { // of few, what all of them share is the larger part
-		t.Errorf("a waiting poll takes %d bytes", each)
+	heap, stack := inUse()
+	heap, stack = (heap-heapBefore)/int64(many), (stack-stacksBefore)/int64(many)
+	t.Logf("%d polls wait, each with %d bytes of heap and %d of stack, both ends of the connection included", many, heap, stack)
+	if (heap > 4<<10 || stack > 3<<10) && !testing.Short() { // of few, what all of them share is the larger part
+		t.Error("a waiting poll may take 4 KiB of heap and 3 KiB of stack")
 	}
 	began := time.Now()
 	e.want(e.do("PUT /my_bucket/root?sort_key=a", "x"), 204, "")
@@ -346,13 +347,14 @@ func TestManyPolls(t *testing.T) {
 	t.Logf("all heard of the write within %v", time.Since(began))
 }
 
-// inUse is the memory of heap and stacks.
-func inUse() int64 {
+// inUse is the size of live objects and of stacks. The gaps between the objects do not count:
+// they depend on when the collector last ran, and so on earlier tests.
+func inUse() (heap, stacks int64) {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.GC()
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapInuse + m.StackInuse)
+	return int64(m.HeapAlloc), int64(m.StackInuse)
 }
 
 // TestNoSpanWaits: a request that waits keeps no span open, and its answer
