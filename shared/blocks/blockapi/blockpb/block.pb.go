@@ -102,12 +102,15 @@ func (x *Owner) GetPart() int32 {
 
 // The encoded content is the payload. The answer is empty.
 type PutRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Owner         *Owner                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
-	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"` // 32 bytes
-	PlainBytes    int64                  `protobuf:"varint,3,opt,name=plain_bytes,json=plainBytes,proto3" json:"plain_bytes,omitempty"`
-	Encoding      uint32                 `protobuf:"varint,4,opt,name=encoding,proto3" json:"encoding,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Owner      *Owner                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	Hash       []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"` // 32 bytes
+	PlainBytes int64                  `protobuf:"varint,3,opt,name=plain_bytes,json=plainBytes,proto3" json:"plain_bytes,omitempty"`
+	Encoding   uint32                 `protobuf:"varint,4,opt,name=encoding,proto3" json:"encoding,omitempty"`
+	Epoch      uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// XXH3-64 of the hash, seeded with the XXH3-64 of the payload. A node that finds the same
+	// checksum does not hash the payload again. Only plain blocks have a checksum.
+	Checksum      *uint64 `protobuf:"fixed64,6,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +176,13 @@ func (x *PutRequest) GetEncoding() uint32 {
 func (x *PutRequest) GetEpoch() uint64 {
 	if x != nil {
 		return x.Epoch
+	}
+	return 0
+}
+
+func (x *PutRequest) GetChecksum() uint64 {
+	if x != nil && x.Checksum != nil {
+		return *x.Checksum
 	}
 	return 0
 }
@@ -890,10 +900,13 @@ func (x *Digest) GetBytes() int64 {
 }
 
 type DigestRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
-	Span          *Span                  `protobuf:"bytes,2,opt,name=span,proto3" json:"span,omitempty"`
-	Known         *Digest                `protobuf:"bytes,3,opt,name=known,proto3" json:"known,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Partition uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
+	Span      *Span                  `protobuf:"bytes,2,opt,name=span,proto3" json:"span,omitempty"`
+	Known     *Digest                `protobuf:"bytes,3,opt,name=known,proto3" json:"known,omitempty"`
+	// Asks for one digest of these partitions instead: a bit for each partition. Earlier versions
+	// answer about span.
+	Among         []byte `protobuf:"bytes,4,opt,name=among,proto3" json:"among,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -949,11 +962,19 @@ func (x *DigestRequest) GetKnown() *Digest {
 	return nil
 }
 
+func (x *DigestRequest) GetAmong() []byte {
+	if x != nil {
+		return x.Among
+	}
+	return nil
+}
+
 type DigestAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	All           *Digest                `protobuf:"bytes,1,opt,name=all,proto3" json:"all,omitempty"`
 	Complete      bool                   `protobuf:"varint,2,opt,name=complete,proto3" json:"complete,omitempty"`
-	Leaves        []*Leaf                `protobuf:"bytes,3,rep,name=leaves,proto3" json:"leaves,omitempty"` // none when all is as known
+	Leaves        []*Leaf                `protobuf:"bytes,3,rep,name=leaves,proto3" json:"leaves,omitempty"`  // none when all is as known
+	Summed        bool                   `protobuf:"varint,4,opt,name=summed,proto3" json:"summed,omitempty"` // all is that of the partitions in among
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1007,6 +1028,13 @@ func (x *DigestAnswer) GetLeaves() []*Leaf {
 		return x.Leaves
 	}
 	return nil
+}
+
+func (x *DigestAnswer) GetSummed() bool {
+	if x != nil {
+		return x.Summed
+	}
+	return false
 }
 
 type Leaf struct {
@@ -1176,7 +1204,7 @@ const file_block_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\fR\aversion\x12\x1a\n" +
 	"\bmanifest\x18\x04 \x01(\fR\bmanifest\x12\x12\n" +
-	"\x04part\x18\x05 \x01(\x05R\x04part\"\xa1\x01\n" +
+	"\x04part\x18\x05 \x01(\x05R\x04part\"\xcf\x01\n" +
 	"\n" +
 	"PutRequest\x12,\n" +
 	"\x05owner\x18\x01 \x01(\v2\x16.hangar.block.v1.OwnerR\x05owner\x12\x12\n" +
@@ -1184,7 +1212,9 @@ const file_block_proto_rawDesc = "" +
 	"\vplain_bytes\x18\x03 \x01(\x03R\n" +
 	"plainBytes\x12\x1a\n" +
 	"\bencoding\x18\x04 \x01(\rR\bencoding\x12\x14\n" +
-	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\"6\n" +
+	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x1f\n" +
+	"\bchecksum\x18\x06 \x01(\x06H\x00R\bchecksum\x88\x01\x01B\v\n" +
+	"\t_checksum\"6\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x14\n" +
@@ -1237,15 +1267,17 @@ const file_block_proto_rawDesc = "" +
 	"\asum_low\x18\x02 \x01(\x06R\x06sumLow\x12\x12\n" +
 	"\x04refs\x18\x03 \x01(\x03R\x04refs\x12\x16\n" +
 	"\x06blocks\x18\x04 \x01(\x03R\x06blocks\x12\x14\n" +
-	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\"\x87\x01\n" +
+	"\x05bytes\x18\x05 \x01(\x03R\x05bytes\"\x9d\x01\n" +
 	"\rDigestRequest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12)\n" +
 	"\x04span\x18\x02 \x01(\v2\x15.hangar.block.v1.SpanR\x04span\x12-\n" +
-	"\x05known\x18\x03 \x01(\v2\x17.hangar.block.v1.DigestR\x05known\"\x84\x01\n" +
+	"\x05known\x18\x03 \x01(\v2\x17.hangar.block.v1.DigestR\x05known\x12\x14\n" +
+	"\x05among\x18\x04 \x01(\fR\x05among\"\x9c\x01\n" +
 	"\fDigestAnswer\x12)\n" +
 	"\x03all\x18\x01 \x01(\v2\x17.hangar.block.v1.DigestR\x03all\x12\x1a\n" +
 	"\bcomplete\x18\x02 \x01(\bR\bcomplete\x12-\n" +
-	"\x06leaves\x18\x03 \x03(\v2\x15.hangar.block.v1.LeafR\x06leaves\"O\n" +
+	"\x06leaves\x18\x03 \x03(\v2\x15.hangar.block.v1.LeafR\x06leaves\x12\x16\n" +
+	"\x06summed\x18\x04 \x01(\bR\x06summed\"O\n" +
 	"\x04Leaf\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12/\n" +
 	"\x06digest\x18\x02 \x01(\v2\x17.hangar.block.v1.DigestR\x06digest\"e\n" +
@@ -1315,6 +1347,7 @@ func file_block_proto_init() {
 	if File_block_proto != nil {
 		return
 	}
+	file_block_proto_msgTypes[1].OneofWrappers = []any{}
 	file_block_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
