@@ -18,7 +18,7 @@ func (s *Service) knowTargets() error {
 	}
 	s.notify = notify.New(notify.Options{
 		Rows: s.deps.Rows, View: s.deps.Mirror.View, Updated: s.deps.Mirror.Updated, Targets: targets, Audit: audited, Log: s.deps.Log,
-		Mine: func(ctx context.Context, t setting.Target) bool { return s.ops.Sends(ctx, t.String()) },
+		Mine: func(ctx context.Context, t ...setting.Target) bool { return s.ops.Sends(ctx, t...) },
 	})
 	if s.deps.Warn != nil {
 		s.deps.Warn("events", s.notify.Warnings)

@@ -203,7 +203,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
 		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, While: g.deps.While,
-		Limits: g.limits, Buckets: g.buckets, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
+		Limits: g.limits, Buckets: g.buckets, Notifications: g.notifications, CommonNotes: g.commonNotes, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
 	})
 	g.store.Store(store)
 	seen := newMetrics(g.deps.Telemetry.Registry, "s3")
@@ -312,6 +312,9 @@ func (g *Gateway) notifications(id object.BucketID) setting.Notifications {
 	}
 	return nil
 }
+
+// commonNotes reports whether every process that sends events reads notes for several targets.
+func (g *Gateway) commonNotes() bool { return g.deps.View().Cluster.Level >= feature.Replicas }
 
 // attributes refuses tags and locks of objects that some process could not read.
 func (g *Gateway) attributes() error {

@@ -30,7 +30,7 @@ func listen(ctx context.Context, t testing.TB, hosts *netns.Network, l *workload
 		s.Listener = on
 	}
 	s.Start()
-	return fmt.Sprintf("HANGAR_EVENT_TARGETS=%s=%s#batch=20", workload.ListenerName, s.URL), nil
+	return fmt.Sprintf("HANGAR_EVENT_TARGETS=%s=%s#batch=20;%s=%[2]s/%[3]s#batch=20", workload.ListenerName, s.URL, workload.BystanderName), nil
 }
 
 // checkEvents waits until the listener has heard of all acknowledged writes, or time is up, and

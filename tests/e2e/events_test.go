@@ -256,13 +256,14 @@ func deleteInTwoWays(t *testing.T, ctx context.Context, c *s3.Client, bucket *st
 }
 
 // TestEventsOutliveProcesses: while gateways, metadata nodes and the process that sends are
-// killed, and the target refuses messages, it hears of every write that was acknowledged, and
+// killed, and two targets refuse messages, both hear of every write that was acknowledged, and
 // of those of one object in their order.
 func TestEventsOutliveProcesses(t *testing.T) {
-	l := listen(t)
-	cluster := harness.StartClusterOf(t, harness.Root(t)+"/bin", []string{l.target()}, "--meta", "3", "--blocks", "3", "--gateways", "2", "--restart", "100ms")
+	l, second := listen(t), listen(t)
+	cluster := harness.StartClusterOf(t, harness.Root(t)+"/bin", []string{l.target() + ";second=" + second.URL + " secret"}, "--meta", "3", "--blocks", "3", "--gateways", "2", "--restart", "100ms")
 	ctx := testContext(t, 5*time.Minute)
-	if err := notify(ctx, harness.SDK(cluster.S3[0]), queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*")); err != nil {
+	if err := notify(ctx, harness.SDK(cluster.S3[0]),
+		queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*"), queue("arn:hangar:sqs::second:webhook", "s3:ObjectCreated:*")); err != nil {
 		t.Fatal(err)
 	}
 	const writers, writes = 4, 60
@@ -295,6 +296,7 @@ func TestEventsOutliveProcesses(t *testing.T) {
 	for _, keys := range acked {
 		for key, etags := range keys {
 			l.awaitOrder(t, ctx, key, etags)
+			second.awaitOrder(t, ctx, key, etags)
 			told += len(etags)
 		}
 	}

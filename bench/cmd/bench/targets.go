@@ -1,66 +1,174 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"text/tabwriter"
+	"time"
 
 	"hangar.example/hangar.git/bench/load"
 )
 
+// audience says which targets a bucket has. Those that hear and those that hang are to hear of
+// every write; the filters of the others name other objects.
+type audience struct {
+	name                  string
+	hear, hang, elsewhere int
+	batch                 int
+}
+
+var audiences = []audience{
+	{name: "no target"},
+	{name: "10 hear of others", elsewhere: 10, batch: 1},
+	{name: "1 hangs", hang: 1, batch: 1},
+	{name: "1 hears singly", hear: 1, batch: 1},
+	{name: "1 hears", hear: 1, batch: 100},
+	{name: "10 hear", hear: 10, batch: 100},
+	{name: "9 hear, 1 hangs", hear: 9, hang: 1, batch: 100},
+}
+
+// hook is a webhook that counts events, or hangs until ended is closed.
+type hook struct {
+	heard atomic.Int64
+	hangs bool
+	ended <-chan struct{}
+}
+
+var hookBodies = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func (h *hook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body := hookBodies.Get().(*bytes.Buffer)
+	defer hookBodies.Put(body)
+	body.Reset()
+	switch _, err := body.ReadFrom(r.Body); {
+	case err != nil:
+		w.WriteHeader(http.StatusBadRequest)
+	case h.hangs:
+		select {
+		case <-r.Context().Done():
+		case <-h.ended:
+		}
+	default:
+		h.heard.Add(int64(bytes.Count(body.Bytes(), []byte(`quencer":`)))) // few bytes are a q
+	}
+}
+
+// told is a server with targets, and what the server has done so far.
+type told struct {
+	*side
+	hearing []*hook
+	written int64
+	turns   []load.Result
+	// lag is the longest time from the end of a turn until every event had been heard.
+	lag time.Duration
+}
+
 // runTargets measures small writes while targets hear of them, beside a server that knows none.
 func runTargets(ctx context.Context, o options) error {
 	ended, end := context.WithCancel(ctx)
-	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if _, _ = io.Copy(io.Discard, r.Body); r.URL.Path == "/hang" {
-			select {
-			case <-r.Context().Done():
-			case <-ended.Done():
-			}
-		}
-	}))
-	defer hook.Close()
+	hooks := http.NewServeMux()
+	web := httptest.NewServer(hooks)
+	defer web.Close()
 	defer end()
+	var all []*told
 	var sides []*side
-	for _, c := range []struct {
-		name, path string
-		// targets have notifications, and hearing of them are about the objects that are written.
-		targets, hearing int
-	}{
-		{"no target", "", 0, 0}, {"10 hear of others", "/", 10, 0}, {"1 hangs", "/hang", 1, 1},
-		{"1 hears", "/", 1, 1}, {"1 hears batches", "/#batch=100", 1, 1}, {"10 hear batches", "/#batch=100", 10, 10},
-	} {
+	for n, a := range audiences {
+		if n > 0 && o.only != nil && !o.only.MatchString(a.name) {
+			continue
+		}
+		t := &told{side: &side{name: a.name}}
+		defer t.stop()
 		var targets, rules strings.Builder
-		for i := range c.targets {
-			filter := ""
-			if i >= c.hearing {
+		for i := range a.hear + a.hang + a.elsewhere {
+			h, filter := &hook{hangs: i >= a.hear, ended: ended.Done()}, ""
+			if i < a.hear {
+				t.hearing = append(t.hearing, h)
+			} else if i >= a.hear+a.hang {
 				filter = "<Filter><S3Key><FilterRule><Name>prefix</Name><Value>other/</Value></FilterRule></S3Key></Filter>"
 			}
-			fmt.Fprintf(&targets, "t%d=%s%s;", i, hook.URL, c.path)
+			hooks.Handle(fmt.Sprintf("/%d/%d", n, i), h)
+			fmt.Fprintf(&targets, "t%d=%s/%d/%[1]d#batch=%[4]d;", i, web.URL, n, a.batch)
 			fmt.Fprintf(&rules, "<QueueConfiguration><Queue>arn:hangar:sqs::t%d:webhook</Queue><Event>s3:ObjectCreated:*</Event>%s</QueueConfiguration>", i, filter)
 		}
-		s := &side{name: c.name}
-		defer s.stop()
-		if _, err := s.startOne(ctx, o, filepath.Join(o.dir, fmt.Sprint(len(sides))), "HANGAR_EVENT_TARGETS="+targets.String()); err != nil {
+		own := o
+		if n == 0 {
+			own.ops = "" // profiles are of the other server
+		}
+		if _, err := t.startOne(ctx, own, filepath.Join(o.dir, fmt.Sprint(n)), "HANGAR_EVENT_TARGETS="+targets.String()); err != nil {
 			return err
 		}
-		if _, err := s.client.Do(http.MethodPut, "", "notification", []byte("<NotificationConfiguration>"+rules.String()+"</NotificationConfiguration>"), true); err != nil {
+		if _, err := t.client.Do(http.MethodPut, "", "notification", []byte("<NotificationConfiguration>"+rules.String()+"</NotificationConfiguration>"), true); err != nil {
 			return err
 		}
-		sides = append(sides, s)
+		all, sides = append(all, t), append(sides, t.side)
 	}
-	w := workload{name: "PUT 4KiB", clients: 16, limit: 1 << 30, work: putWork(4*kib, 16)}
-	results, err := w.measure(ctx, o, sides...)
+	for range o.rounds {
+		for _, t := range all {
+			if err := calm(ctx, o.dir, sides); err != nil {
+				return err
+			}
+			if err := t.turn(ctx, o); err != nil {
+				return fmt.Errorf("%s: %w", t.name, err)
+			}
+		}
+	}
+	return printTold(all)
+}
+
+// turn writes for a time, and waits until every target that hears has heard of every write and
+// the server has come to rest. The processor time of the turn counts until then.
+func (t *told) turn(ctx context.Context, o options) error {
+	const clients = 16
+	before, err := load.CPU(t.pids()...)
 	if err != nil {
 		return err
 	}
-	return printBeside(w, sides, results)
+	r, err := load.Run(t.pids(), clients, o.turn, 1<<30, putWork(4*kib, clients)(t.client))
+	if err != nil || r.FirstError != nil {
+		return cmp.Or(err, r.FirstError)
+	}
+	t.written += r.Ops
+	ended := time.Now()
+	for _, h := range t.hearing {
+		for h.heard.Load() < t.written {
+			if time.Since(ended) > time.Minute || ctx.Err() != nil {
+				return fmt.Errorf("a target has heard of %d of %d writes", h.heard.Load(), t.written)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	t.lag = max(t.lag, time.Since(ended))
+	if err := calm(ctx, o.dir, []*side{t.side}); err != nil {
+		return err
+	}
+	after, err := load.CPU(t.pids()...)
+	r.CPU = after - before
+	t.turns = append(t.turns, r)
+	return err
+}
+
+// printTold prints the median turn of each server, and its ratio to that of the first.
+func printTold(all []*told) error {
+	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(out, "targets\tPUT 4KiB/s\tratio\tp99\tCPU µs/op with delivery\tlast event after\tevents due\theard\t")
+	for _, t := range all {
+		r, heard := median(t.turns), int64(0)
+		for _, h := range t.hearing {
+			heard += h.heard.Load()
+		}
+		fmt.Fprintf(out, "%s\t%.0f\t%.2f\t%s\t%d\t%s\t%d\t%d\t\n", t.name, r.PerSecond(), r.PerSecond()/median(all[0].turns).PerSecond(),
+			r.P99.Round(10*time.Microsecond), r.CPUPerOp().Microseconds(), t.lag.Round(10*time.Millisecond), t.written*int64(len(t.hearing)), heard)
+	}
+	return out.Flush()
 }
 
 // printBeside prints what each server did, and its ratio to the first.

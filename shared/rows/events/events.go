@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"time"
 
@@ -61,8 +62,8 @@ type Change struct {
 	Event string    `json:"event"`
 	Time  time.Time `json:"time"`
 	// Rule is the id of the notification by which the reader hears of it, Form whose form of
-	// messages the reader wants: see setting.ParseTarget.
-	Rule string `json:"rule"`
+	// messages the reader wants: see setting.ParseTarget. A common note has both in its terms.
+	Rule string `json:"rule,omitempty"`
 	Form string `json:"form,omitempty"`
 
 	VersionID   string            `json:"versionId,omitempty"`
@@ -78,34 +79,45 @@ type Change struct {
 
 // Teller has changes of one object leave notes for who is to hear of them. One goroutine.
 type Teller struct {
-	rules setting.Notifications
-	key   string
-	now   func() time.Time
-	on    *Occasion
-	// full are targets for which no more is kept.
-	full map[setting.Target]bool
+	// hearers are the rules that are about the object, and whose targets have room.
+	hearers []hearer
+	key     string
+	now     func() time.Time
+	on      *Occasion
+	// common says that one note is left for all targets.
+	common bool
 	// changes are those of the last attempt.
 	changes []Change
+}
+
+// hearer is a rule, the name of its target as a reader, and the form of its messages.
+type hearer struct {
+	rule         *setting.Notification
+	reader, form string
 }
 
 // Tell returns a teller for an object, nil if nobody is to hear of it, whatever happens. A nil
 // meter finds room for everything.
 func Tell(ctx context.Context, m *outbox.Meter, rules setting.Notifications, at versions.Location, now func() time.Time) *Teller {
-	var some bool
-	full := map[setting.Target]bool{}
+	var hearers []hearer
 	for i := range rules {
-		t, _, err := setting.ParseTarget(rules[i].ARN)
-		if _, looked := full[t]; err == nil && rules[i].About(at.Key) {
-			if !looked {
-				full[t] = m.Full(ctx, at.Bucket, t.String())
-			}
-			some = some || !full[t]
+		if !rules[i].About(at.Key) {
+			continue
+		}
+		t, form, err := setting.ParseTarget(rules[i].ARN)
+		if reader := t.String(); err == nil && !m.Full(ctx, at.Bucket, reader) {
+			hearers = append(slices.Grow(hearers, len(rules)-i), hearer{&rules[i], reader, form})
 		}
 	}
-	if !some {
+	if len(hearers) == 0 {
 		return nil
 	}
-	return &Teller{rules: rules, key: at.Key, now: now, on: occasion(ctx), full: full}
+	return &Teller{hearers: hearers, key: at.Key, now: now, on: occasion(ctx), common: Several(rules) && m.HasCommon(ctx, at.Bucket)}
+}
+
+// Several reports whether rules name more than one target. Gateways then leave common notes.
+func Several(rules setting.Notifications) bool {
+	return slices.ContainsFunc(rules, func(n setting.Notification) bool { return n.ARN != rules[0].ARN })
 }
 
 func occasion(ctx context.Context) *Occasion {
@@ -251,13 +263,15 @@ func (t *Teller) made(h *record.ObjectHead, content []byte) error {
 	return nil
 }
 
-// Leave leaves the notes of a write that has taken effect under a tag, without any. Errors:
-// Indeterminate.
+// Leave leaves the notes of a write that has taken effect under a tag, without any. Each target gets
+// a note of its own: a common note would replace one that is being sorted, and be deleted with it.
+// Errors: Indeterminate.
 func (t *Teller) Leave(ctx context.Context, rows metaapi.Rows, key metaapi.RowKey, tag register.Tag) error {
 	if t == nil {
 		return nil
 	}
 	ctx = metaapi.WithAdmission(ctx, nil) // the write was admitted
+	t.common = false
 	for _, n := range t.notes() {
 		at, value := metaapi.NoteRow(key, tag, n)
 		if _, err := rows.Put(ctx, at, value); err != nil {
@@ -267,24 +281,32 @@ func (t *Teller) Leave(ctx context.Context, rows metaapi.Rows, key metaapi.RowKe
 	return nil
 }
 
-// notes are one for each change and target that is to hear of it.
+// notes are one for each change, or one for each change and target that is to hear of it.
+// Encoding them cannot fail: there are only texts and numbers in a Change.
 func (t *Teller) notes() (all []register.Note) {
-	for i := range t.changes {
-		told := map[setting.Target]bool{}
-		for r := range t.rules {
-			rule := &t.rules[r]
-			target, form, err := setting.ParseTarget(rule.ARN)
-			if err != nil || told[target] || t.full[target] || !rule.Tells(t.changes[i].Event, t.key) {
+	for i, c := range t.changes {
+		readers := make([]outbox.Reader, 0, len(t.hearers))
+		for _, h := range t.hearers {
+			told := slices.ContainsFunc(readers, func(r outbox.Reader) bool { return r.Name == h.reader })
+			if told || !h.rule.Tells(c.Event, t.key) {
 				continue
 			}
-			c := t.changes[i]
-			if c.Rule = rule.ID; form == setting.MinIO {
-				c.Form = form
+			readers = append(readers, outbox.Reader{Name: h.reader, Terms: terms(h.rule.ID, h.form)})
+			if t.common {
+				continue
 			}
-			note, err := outbox.Leave(target.String(), i, &c)
-			if err == nil { // as it always is: there are only texts and numbers in it
-				all, told[target] = append(all, note), true
+			if c.Rule, c.Form = h.rule.ID, ""; h.form == setting.MinIO {
+				c.Form = h.form
 			}
+			if note, err := outbox.Leave(h.reader, i, &c); err == nil {
+				all = append(all, note)
+			}
+		}
+		if !t.common || len(readers) == 0 {
+			continue
+		}
+		if text, err := json.Marshal(&c); err == nil {
+			all = append(all, outbox.LeaveCommon(readers, i, text))
 		}
 	}
 	return all
@@ -292,5 +314,5 @@ func (t *Teller) notes() (all []register.Note) {
 
 // Queue is where the changes in a bucket wait that a target is to hear of.
 func Queue(rows metaapi.Rows, b object.BucketID, t setting.Target) *outbox.Queue {
-	return &outbox.Queue{Rows: rows, Bucket: b, Reader: t.String()}
+	return &outbox.Queue{Rows: rows, Bucket: b, Reader: t.String(), Common: true}
 }

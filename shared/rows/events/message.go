@@ -2,7 +2,6 @@ package events
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/textproto"
 	"net/url"
 	"strings"
@@ -62,7 +61,7 @@ type objectRecord struct {
 	ContentType string            `json:"contentType,omitempty"`
 	Metadata    map[string]string `json:"userMetadata,omitempty"`
 	VersionID   string            `json:"versionId,omitempty"`
-	// Sequencer orders the events of one object, as a text.
+	// Sequencer orders the events of one object, as a text. The last field of a Record: see draft.
 	Sequencer string `json:"sequencer"`
 }
 
@@ -87,37 +86,29 @@ func NameOf(e *outbox.Entry) (string, error) {
 
 // Tell writes the message about a change.
 func (p *Place) Tell(e *outbox.Entry) ([]byte, error) {
-	r, event, err := p.Record(e)
-	if err != nil {
-		return nil, err
-	}
-	b, err := json.Marshal(Message{EventName: event, Key: p.Bucket + "/" + e.Key, Records: []Record{r}})
-	return b, fault.Wrap(fault.Internal, err, "encode an event")
+	return new(Drafts).Message(p, []outbox.Entry{*e})
 }
 
-// Record returns the record of a change, and the full name of its event.
-func (p *Place) Record(e *outbox.Entry) (r Record, event string, err error) {
-	var c Change
-	if err := json.Unmarshal(e.Change, &c); err != nil {
-		return r, "", fault.Wrap(fault.Corrupt, err, "a change of %q", e.Key)
-	}
-	r = Record{
+// record returns the record of a change of an object, without Configuration and Sequencer: see
+// draft.
+func (p *Place) record(key string, c *Change) *Record {
+	r := &Record{
 		EventVersion: "2.1", EventSource: "aws:s3", Region: p.Region, Time: c.Time.UTC().Format(timeFormat),
 		Name: strings.TrimPrefix(c.Event, "s3:"), User: identity{c.Key},
 		RequestParameters: map[string]string{"sourceIPAddress": c.Address},
 		ResponseElements:  map[string]string{"x-amz-request-id": c.Request, "x-amz-id-2": ""},
 		S3: about{
-			SchemaVersion: "1.0", Configuration: c.Rule, Bucket: bucketAbout{p.Bucket, identity{p.Owner}, "arn:aws:s3:::" + p.Bucket},
+			SchemaVersion: "1.0", Bucket: bucketAbout{p.Bucket, identity{p.Owner}, "arn:aws:s3:::" + p.Bucket},
 			Object: objectRecord{
-				Key: strings.ReplaceAll(url.QueryEscape(e.Key), "%2F", "/"), Size: c.Size, ETag: c.ETag, ContentType: c.ContentType,
-				Metadata: userMetadata(c.Metadata), VersionID: c.VersionID, Sequencer: fmt.Sprintf("%X", e.Sub),
+				Key: strings.ReplaceAll(url.QueryEscape(key), "%2F", "/"), Size: c.Size, ETag: c.ETag, ContentType: c.ContentType,
+				Metadata: userMetadata(c.Metadata), VersionID: c.VersionID,
 			},
 		},
 	}
 	if c.Form == setting.MinIO {
 		r.EventVersion, r.EventSource, r.Name = "2.0", "minio:s3", c.Event
 		r.RequestParameters["principalId"], r.RequestParameters["region"] = c.Key, p.Region
-		r.S3.Object.Key = url.QueryEscape(e.Key)
+		r.S3.Object.Key = url.QueryEscape(key)
 	}
-	return r, c.Event, nil
+	return r
 }

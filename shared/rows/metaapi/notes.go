@@ -20,6 +20,9 @@ const (
 	outboxes    Table = 128
 )
 
+// CommonOutbox is the table of notes that are for several readers at once. Stored format.
+const CommonOutbox = Logs + 1
+
 // OutboxOf is the table of somebody's outbox, in all buckets.
 func OutboxOf(reader string) Table {
 	h := fnv.New32a()
@@ -35,9 +38,9 @@ func NoteKey(key RowKey, tag register.Tag, n register.Note) RowKey {
 	return RowKey{Table: Table(n.List), Bucket: key.Bucket, Key: key.Key, Sub: string(append(sub, n.Name...))}
 }
 
-// noteValue is what the row of a note holds.
-func noteValue(n register.Note) *Value {
-	return &Value{Head: n.Text, Count: 1, Bytes: int64(len(n.Text))}
+// NoteValue is the value of the row of a note with a text.
+func NoteValue(text []byte) *Value {
+	return &Value{Head: text, Count: 1, Bytes: int64(len(text))}
 }
 
 // Noted are the writes by which a replica that has answered Done to a request writes down its
@@ -46,7 +49,7 @@ func noteValue(n register.Note) *Value {
 func Noted(key RowKey, q *register.Request) []RowRequest {
 	writes := make([]RowRequest, len(q.Notes))
 	for i, n := range q.Notes {
-		row := register.Row{Tag: q.Row.Tag, Op: q.Row.Tag, Value: noteValue(n)}
+		row := register.Row{Tag: q.Row.Tag, Op: q.Row.Tag, Value: NoteValue(n.Text)}
 		writes[i] = RowRequest{Key: NoteKey(key, q.Row.Tag, n), Request: register.Request{Kind: register.Apply, Epoch: q.Epoch, Row: row}}
 	}
 	return writes
@@ -54,7 +57,7 @@ func Noted(key RowKey, q *register.Request) []RowRequest {
 
 // NoteRow is the row that holds a note about a write of key.
 func NoteRow(key RowKey, tag register.Tag, n register.Note) (RowKey, *Value) {
-	return NoteKey(key, tag, n), noteValue(n)
+	return NoteKey(key, tag, n), NoteValue(n.Text)
 }
 
 // Notes says what is to be noted of a write that leaves a row with a value, nil if it is

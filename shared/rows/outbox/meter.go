@@ -44,6 +44,8 @@ type Meter struct {
 	Rows metaapi.Rows
 	// Most is Most if it is 0.
 	Most int64
+	// Common reports whether notes may be left in common outboxes; nil: never.
+	Common func() bool
 
 	mu   sync.Mutex
 	seen map[metered]*look // guarded by mu
@@ -94,12 +96,25 @@ func (m *Meter) Full(ctx context.Context, b object.BucketID, reader string) bool
 	return full
 }
 
+// HasCommon reports whether the common outbox of a bucket takes a note. If it does not, each
+// reader is left a note of its own, so nothing is left out.
+func (m *Meter) HasCommon(ctx context.Context, b object.BucketID) bool {
+	return m != nil && m.Common != nil && m.Common() && !m.Full(ctx, b, everybody)
+}
+
+// everybody stands for the readers of the common outbox.
+const everybody = ""
+
 func (m *Meter) look(ctx context.Context, k metered) (full bool, err error) {
 	ctx, cancel := context.WithTimeout(metaapi.WithAdmission(ctx, nil), lookTimeout)
 	defer cancel()
 	most := m.Most
 	if most == 0 {
 		most = Most
+	}
+	if k.reader == everybody {
+		waiting, err := m.Rows.Counters(ctx, metaapi.CommonOutbox, k.bucket)
+		return waiting.Count >= most, err
 	}
 	q := Queue{Rows: m.Rows, Bucket: k.bucket, Reader: k.reader}
 	waiting, err := q.Waiting(ctx)
@@ -143,6 +158,4 @@ func (q *Queue) Mended(ctx context.Context, g Gap) error {
 	return err
 }
 
-func (q *Queue) gap() metaapi.RowKey {
-	return metaapi.RowKey{Table: q.table(), Bucket: q.Bucket, Key: gapKey, Sub: gapSub}
-}
+func (q *Queue) gap() metaapi.RowKey { return q.row(gapKey, gapSub) }

@@ -1,7 +1,7 @@
 // Package outbox has changes of objects wait until somebody has heard of them. Whoever changes
-// an object leaves notes (see metaapi.WithNotes), one for each reader, and a reader takes them
-// out when it has done with them what it is there for. What it has not taken out it finds
-// again, whatever became of processes, nodes and layouts meanwhile: so it hears of each
+// an object leaves notes (see metaapi.WithNotes), one for each reader or one for all (see
+// Common), and a reader takes them out when it has dealt with them. A reader finds the other
+// notes again, whatever became of processes, nodes and layouts meanwhile: so it hears of each
 // acknowledged change at least once, and of those of one object in their order.
 //
 // docs/adr/0038 says why, docs/protocol.md how it holds.
@@ -26,6 +26,8 @@ type Note struct {
 	For string `json:"for"`
 	// Change is what happened, in the words of those who deal with such readers.
 	Change json.RawMessage `json:"change"`
+	// Terms are those of a common note that was moved here: see Entry.
+	Terms string `json:"terms,omitempty"`
 }
 
 // Leave returns a note for a reader. Of a write that is several changes, n counts them.
@@ -34,16 +36,27 @@ func Leave(reader string, n int, change any) (register.Note, error) {
 	if err != nil {
 		return register.Note{}, fault.Wrap(fault.Internal, err, "encode a change")
 	}
-	text, err := json.Marshal(Note{For: reader, Change: c})
-	return register.Note{List: uint8(metaapi.OutboxOf(reader)), Name: name(reader, n), Text: text}, fault.Wrap(fault.Internal, err, "encode a note")
+	text, err := encode(Note{For: reader, Change: c})
+	return register.Note{List: uint8(metaapi.OutboxOf(reader)), Name: name(reader, n), Text: text}, err
 }
+
+func encode(n Note) ([]byte, error) {
+	text, err := json.Marshal(n)
+	return text, fault.Wrap(fault.Internal, err, "encode a note")
+}
+
+// nameBytes is the length of a name.
+const nameBytes = 6
 
 // name tells a note from those of other readers that share the outbox, and from the other
 // changes of the same write, whose order it keeps. Stored format.
 func name(reader string, n int) string {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(reader)) // which never fails
-	return string(binary.BigEndian.AppendUint16(h.Sum(nil), uint16(n)))
+	var b [nameBytes]byte
+	binary.BigEndian.PutUint32(b[:], h.Sum32())
+	binary.BigEndian.PutUint16(b[4:], uint16(n))
+	return string(b[:])
 }
 
 // Entry is a change that waits to be heard of.
@@ -51,6 +64,9 @@ type Entry struct {
 	// Key of the object. Sub orders the changes of one object.
 	Key, Sub string
 	Change   json.RawMessage
+	// Terms are the part of a common note that differs between its readers, as UTF-8. Empty for
+	// a note that was left for one reader.
+	Terms string
 }
 
 // Queue is the outbox of a reader in one bucket. Safe for concurrent use.
@@ -58,9 +74,19 @@ type Queue struct {
 	Rows   metaapi.Rows
 	Bucket object.BucketID
 	Reader string
+	// Common says that the reader also has notes in the common outbox.
+	Common bool
 }
 
 func (q *Queue) table() metaapi.Table { return metaapi.OutboxOf(q.Reader) }
+
+func (q *Queue) row(key, sub string) metaapi.RowKey {
+	return metaapi.RowKey{Table: q.table(), Bucket: q.Bucket, Key: key, Sub: sub}
+}
+
+func (q *Queue) from(key string) metaapi.Range {
+	return metaapi.Range{Table: q.table(), Bucket: q.Bucket, FromKey: key, Limit: pageRows}
+}
 
 // pageRows is how many rows are listed at once.
 const pageRows = metaapi.MaxScanLimit
@@ -77,21 +103,25 @@ type Batch struct {
 // Next returns changes that wait, from a key on. Each comes behind all changes of its object
 // that were acknowledged before it began, unless those were taken out.
 //
-// One listing does not do: while it goes on, a change may be made behind it and another of
-// the same object before it. So the outbox is listed twice, and the second listing, which
-// has whatever comes before the changes in the first, is told as far as the first went.
+// Such a change may also be in the common outbox, and may move from there at any time. So the
+// common outbox is listed between the two listings of the own: one of them finds the change.
 func (q *Queue) Next(ctx context.Context, from string) (b Batch, err error) {
-	first, err := q.page(ctx, from)
-	if err != nil || len(first.Entries) == 0 {
-		return b, err
-	}
-	second, err := q.page(ctx, from)
+	var unsorted map[string]string
+	rows, next, err := listTwice(ctx, q.Rows, q.from(from), func(first []metaapi.Entry) (err error) {
+		if q.Common {
+			unsorted, err = q.firstUnsorted(ctx, first)
+		}
+		return err
+	})
 	if err != nil {
 		return b, err
 	}
-	for _, e := range ordered(first.Entries, second.Entries) {
+	for _, e := range rows {
 		if e.Sub == gapSub {
 			b.Gap = true
+			continue
+		}
+		if sub, ok := unsorted[e.Key]; ok && sub <= e.Sub {
 			continue
 		}
 		var n Note
@@ -99,17 +129,37 @@ func (q *Queue) Next(ctx context.Context, from string) (b Batch, err error) {
 			return b, fault.Wrap(fault.Corrupt, err, "a note about %q", e.Key)
 		}
 		if n.For == q.Reader {
-			b.Entries = append(b.Entries, Entry{e.Key, e.Sub, n.Change})
+			b.Entries = append(b.Entries, Entry{Key: e.Key, Sub: e.Sub, Change: n.Change, Terms: n.Terms})
 		}
 	}
-	if first.More || second.More {
-		b.Next = goOn(from, second.Entries)
-	}
+	b.Next = next
 	return b, nil
 }
 
-func (q *Queue) page(ctx context.Context, from string) (metaapi.Page, error) {
-	return q.Rows.Scan(ctx, metaapi.Range{Table: q.table(), Bucket: q.Bucket, FromKey: from, Limit: pageRows})
+// listTwice returns a page of notes, each behind the earlier notes of its object, and the key to
+// go on from. between, unless nil, is called with the first listing before the second is made.
+//
+// One listing does not do: while it goes on, a change may be made behind it and another of
+// the same object before it. So the outbox is listed twice, and the second listing, which
+// has whatever comes before the changes in the first, is told as far as the first went.
+func listTwice(ctx context.Context, rows metaapi.Rows, r metaapi.Range, between func([]metaapi.Entry) error) (told []metaapi.Entry, next string, err error) {
+	first, err := rows.Scan(ctx, r)
+	if err != nil || len(first.Entries) == 0 {
+		return nil, "", err
+	}
+	if between != nil {
+		if err := between(first.Entries); err != nil {
+			return nil, "", err
+		}
+	}
+	second, err := rows.Scan(ctx, r)
+	if err != nil {
+		return nil, "", err
+	}
+	if first.More || second.More {
+		next = goOn(r.FromKey, second.Entries)
+	}
+	return ordered(first.Entries, second.Entries), next, nil
 }
 
 // ordered returns what is in the second listing and not behind what the first had of the
@@ -144,29 +194,20 @@ var errGone = errors.New("it is gone")
 
 // Take takes changes out.
 func (q *Queue) Take(ctx context.Context, done []Entry) error {
-	changes := make([]metaapi.Change, len(done))
+	keys := make([]metaapi.RowKey, len(done))
 	for i, e := range done {
-		changes[i] = metaapi.Change{
-			Key: metaapi.RowKey{Table: q.table(), Bucket: q.Bucket, Key: e.Key, Sub: e.Sub},
-			Decide: func(now metaapi.Row) (*metaapi.Value, error) {
-				if now.Value == nil {
-					return nil, errGone
-				}
-				return nil, nil
-			},
-		}
+		keys[i] = q.row(e.Key, e.Sub)
 	}
-	var failed error
-	for _, c := range q.Rows.UpdateMany(ctx, changes) {
-		if c.Err != nil && !errors.Is(c.Err, errGone) {
-			failed = c.Err
-		}
-	}
-	return failed
+	return remove(ctx, q.Rows, keys)
 }
 
-// Waiting is how many changes wait, and their bytes. Readers that share an outbox are counted
-// together.
+func remove(ctx context.Context, rows metaapi.Rows, keys []metaapi.RowKey) error {
+	_, err := metaapi.Remove(ctx, rows, keys)
+	return err
+}
+
+// Waiting is how many changes wait in the own outbox, and their bytes. Readers that share an
+// outbox are counted together.
 func (q *Queue) Waiting(ctx context.Context) (metaapi.Counters, error) {
 	return q.Rows.Counters(ctx, q.table(), q.Bucket)
 }

@@ -26,7 +26,8 @@ var bucket = object.BucketID{7}
 
 // TestNothingIsMissed: while messages get lost, members are cut off, come back empty and are
 // replaced, and writers race, whoever reads an outbox hears of each acknowledged write, and
-// of none before one of the same object that was acknowledged before it began.
+// of none before one of the same object that was acknowledged before it began. Writes leave
+// common notes or own ones, as gateways do around an upgrade, and readers take any part of an offer.
 func TestNothingIsMissed(t *testing.T) {
 	seeds := uint64(16)
 	if testing.Short() {
@@ -47,7 +48,9 @@ const (
 	writes  = 40
 )
 
-// world is a cluster, writers, a reader, and what befalls them.
+var readers = []string{reader, "another"}
+
+// world is a cluster, writers, readers, and what befalls them.
 type world struct {
 	t        *testing.T
 	rng      *rand.Rand // of the goroutine that has things happen
@@ -61,8 +64,8 @@ type world struct {
 	epoch    uint64
 
 	mu sync.Mutex
-	// acked has, by object, the numbers of its acknowledged writes; heard those that were
-	// told, in their order. Guarded by mu.
+	// acked has, by object, the numbers of its acknowledged writes; heard, by reader and
+	// object, those that were told, in their order. Guarded by mu.
 	acked, heard map[string][]int
 	// missed is what was told too early. Guarded by mu.
 	missed []string
@@ -124,9 +127,16 @@ func (w *world) run() {
 		writing.Go(func() { w.write(i) })
 	}
 	ended, end := context.WithCancel(context.Background())
+	for _, r := range readers {
+		others.Go(func() {
+			for ended.Err() == nil {
+				w.listen(r)
+			}
+		})
+	}
 	others.Go(func() {
 		for ended.Err() == nil {
-			w.listen()
+			w.sort()
 		}
 	})
 	others.Go(func() {
@@ -139,15 +149,17 @@ func (w *world) run() {
 	others.Wait()
 	w.calm()
 	for again := true; again; {
-		again = w.listen()
+		again = w.sort() || w.listen(readers[0]) || w.listen(readers[1])
 	}
 	for _, complaint := range w.missed {
 		w.t.Error(complaint)
 	}
 	for key, numbers := range w.acked {
 		for _, n := range numbers {
-			if !slices.Contains(w.heard[key], n) {
-				w.t.Errorf("write %d of %s was acknowledged, and never told", n, key)
+			for _, r := range readers {
+				if !slices.Contains(w.heard[r+" "+key], n) {
+					w.t.Errorf("write %d of %s was acknowledged, and never told to %s", n, key, r)
+				}
 			}
 		}
 	}
@@ -162,13 +174,8 @@ func (w *world) write(writer int) {
 			key = "shared"
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		ctx = metaapi.WithNotes(ctx, func(*metaapi.Value) []register.Note {
-			note, err := outbox.Leave(reader, 0, number)
-			if err != nil {
-				w.t.Error(err)
-			}
-			return []register.Note{note}
-		})
+		notes := w.notes(number, rng.IntN(4) > 0)
+		ctx = metaapi.WithNotes(ctx, func(*metaapi.Value) []register.Note { return notes })
 		var value *metaapi.Value // one in five deletes
 		if rng.IntN(5) > 0 {
 			value = &metaapi.Value{Head: fmt.Append(nil, number), Count: 1}
@@ -188,9 +195,45 @@ func (w *world) write(writer int) {
 	}
 }
 
+func (w *world) notes(number int, common bool) (all []register.Note) {
+	if common {
+		return []register.Note{outbox.LeaveCommon([]outbox.Reader{{Name: readers[0]}, {Name: readers[1]}}, 0, fmt.Append(nil, number))}
+	}
+	for _, r := range readers {
+		note, err := outbox.Leave(r, 0, number)
+		if err != nil {
+			w.t.Error(err)
+		}
+		all = append(all, note)
+	}
+	return all
+}
+
+func (w *world) queue(reader string) *outbox.Queue {
+	return &outbox.Queue{Rows: w.client, Bucket: bucket, Reader: reader, Common: true}
+}
+
+// sort sorts a page of the common outbox, and reports whether there may be more.
+func (w *world) sort() (again bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	n, _, err := outbox.Common{Rows: w.client, Bucket: bucket}.Sort(ctx, "", func(ctx context.Context, reader string, left []outbox.Entry) []outbox.Entry {
+		free, _ := w.queue(reader).Free(ctx, left) // none after a failure
+		for _, taken := range free[:min(len(free), rand.IntN(2*len(free)+1))] {
+			w.hear(reader, &taken)
+			left = slices.DeleteFunc(slices.Clone(left), func(e outbox.Entry) bool { return e.Key == taken.Key && e.Sub == taken.Sub })
+		}
+		return left
+	})
+	if fault.Is(err, fault.Corrupt) {
+		w.t.Fatal(err)
+	}
+	return n > 0 || err != nil
+}
+
 // listen takes out what there is, and reports whether it may have missed something.
-func (w *world) listen() (again bool) {
-	q := outbox.Queue{Rows: w.client, Bucket: bucket, Reader: reader}
+func (w *world) listen(reader string) (again bool) {
+	q := w.queue(reader)
 	for from, more := "", true; more; more = from != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
@@ -202,7 +245,7 @@ func (w *world) listen() (again bool) {
 			return true
 		}
 		for _, e := range batch.Entries {
-			w.hear(&e)
+			w.hear(reader, &e)
 		}
 		if len(batch.Entries) > 0 {
 			again = true
@@ -213,15 +256,15 @@ func (w *world) listen() (again bool) {
 	return again
 }
 
-func (w *world) hear(e *outbox.Entry) {
+func (w *world) hear(reader string, e *outbox.Entry) {
 	var n int
 	if err := json.Unmarshal(e.Change, &n); err != nil {
 		w.t.Error(err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	heard := w.heard[e.Key]
-	w.heard[e.Key] = append(heard, n)
+	heard := w.heard[reader+" "+e.Key]
+	w.heard[reader+" "+e.Key] = append(heard, n)
 	if e.Key == "shared" || slices.Contains(heard, n) {
 		return
 	}

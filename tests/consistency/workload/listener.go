@@ -16,6 +16,10 @@ import (
 // ListenerName is the name by which the cluster is to know a Listener.
 const ListenerName = "listener"
 
+// BystanderName is that of a second target, at this path of the Listener, whose events are not
+// remembered. With two targets, writes leave common notes.
+const BystanderName = "bystander"
+
 // Listener is a webhook that remembers the events that it takes. It is safe for concurrent use.
 type Listener struct {
 	mu    sync.Mutex
@@ -24,6 +28,9 @@ type Listener struct {
 
 // ServeHTTP implements http.Handler.
 func (l *Listener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/"+BystanderName {
+		return
+	}
 	var message struct {
 		Records []struct {
 			S3 struct{ Object struct{ Key, ETag string } }
@@ -54,7 +61,8 @@ func (l *Listener) Heard() map[string][]check.Event {
 // Notify has the Listener hear of all objects that are written and deleted.
 func (c *Client) Notify(ctx context.Context) error {
 	const document = "<NotificationConfiguration><QueueConfiguration><Queue>arn:hangar:sqs::" + ListenerName + ":webhook</Queue>" +
-		"<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event></QueueConfiguration></NotificationConfiguration>"
+		"<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event></QueueConfiguration>" +
+		"<QueueConfiguration><Queue>arn:hangar:sqs::" + BystanderName + ":webhook</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>"
 	for {
 		a, err := c.do(ctx, request{method: http.MethodPut, query: "notification=", body: []byte(document)})
 		if err != nil || a.status == http.StatusOK {

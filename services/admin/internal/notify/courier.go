@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -19,6 +20,8 @@ const (
 	// shortRest and longRest are between two looks for new events: the longer there were none,
 	// the longer.
 	shortRest, longRest = 200 * time.Millisecond, 5 * time.Second
+	// perEvent and longestGathering make the pause after a pass that found events: see gathering.
+	perEvent, longestGathering = 2 * time.Millisecond, 500 * time.Millisecond
 	// firstPause and longestPause are before a target is tried again that took nothing.
 	firstPause, longestPause = time.Second, time.Minute
 	// lastCall is how long a route that has ended waits for last events.
@@ -26,6 +29,26 @@ const (
 	// takeTimeout bounds the removal of what was sent, also when the process is ending.
 	takeTimeout = 10 * time.Second
 )
+
+// rest is the pause between two looks, if the last event came at a time.
+func rest(last time.Time) time.Duration {
+	const share = 10
+	return min(max(time.Since(last)/share, shortRest), longRest)
+}
+
+// gathering is the pause after a pass that found some events. A large pass costs much less for
+// each event than a small one. From one event for each perEvent on, the pauses grow to the longest.
+func gathering(found int) time.Duration {
+	return min(time.Duration(found-1)*perEvent, longestGathering)
+}
+
+// wake fills a channel that has room for one.
+func wake(woken chan<- struct{}) {
+	select {
+	case woken <- struct{}{}:
+	default:
+	}
+}
 
 // courier brings the events of a bucket to a target. One goroutine, but for what is guarded.
 type courier struct {
@@ -35,6 +58,13 @@ type courier struct {
 	place events.Place
 	// woken says that there is something new. It has room for one.
 	woken chan struct{}
+	// sorter is that of the bucket, nil for an audit log. It sends offers unless the courier is
+	// away: busy, or not to send. handed says that the sorter has written into the queue.
+	sorter       *sorter
+	offers       chan *offer
+	away, handed atomic.Bool
+	// slowUntil is when the target is offered events again after it was late.
+	slowUntil time.Time
 	// noted is the name of the bucket with which the route is written down: see note.
 	noted string
 	// untried is the key at which the last pass gave up, and the next begins.
@@ -55,7 +85,7 @@ func (c *courier) wanted() bool {
 	if _, ok := audit.LogAt(c.Bucket); ok {
 		return slices.Contains(c.s.o.Audit, c.Target)
 	}
-	b := c.s.o.View().Bucket(c.Bucket)
+	b := c.s.bucket(c.Bucket)
 	return b != nil && b.State == catalog.BucketActive && targets(b)[c.Target]
 }
 
@@ -67,6 +97,7 @@ func (c *courier) run(ctx context.Context) {
 			mine, asked = c.s.o.Mine(ctx, c.Target), time.Now()
 		}
 		if !mine {
+			c.away.Store(true)
 			c.fares(0, nil)
 			if !c.wanted() && c.forgotten(ctx) && c.s.end(c) {
 				return
@@ -78,7 +109,9 @@ func (c *courier) run(ctx context.Context) {
 		c.note(ctx)
 		wanted := c.wanted()
 		if !wanted { // gateways hear of that a little later, and leave notes until then
+			c.away.Store(true)
 			patience.Doze(ctx, lastCall, nil)
+			wanted = c.unsorted(ctx)
 		}
 		sent, err := c.pass(ctx)
 		switch {
@@ -88,15 +121,48 @@ func (c *courier) run(ctx context.Context) {
 			last, pause = time.Now(), firstPause
 			if err != nil {
 				patience.Doze(ctx, pause, nil)
+			} else if c.sorter != nil {
+				c.await(ctx, gathering(sent), nil)
 			}
 		case err != nil:
+			c.away.Store(true)
 			patience.Doze(ctx, pause, nil)
 			pause = min(2*pause, longestPause)
 		case !wanted && c.forget(ctx) && c.s.end(c): // what was acknowledged before has been told
 			return
 		default:
-			const share = 10
-			patience.Doze(ctx, min(max(time.Since(last)/share, shortRest), longRest), c.woken)
+			c.await(ctx, rest(last), c.woken)
+		}
+	}
+}
+
+// await accepts offers for a time, or until the courier is woken.
+func (c *courier) await(ctx context.Context, d time.Duration, woken <-chan struct{}) {
+	c.away.Store(time.Now().Before(c.slowUntil))
+	over := time.NewTimer(d)
+	defer over.Stop()
+	for {
+		select {
+		case o := <-c.offers:
+			c.accept(ctx, o)
+			continue
+		case <-over.C:
+		case <-woken:
+		case <-ctx.Done():
+		}
+		return
+	}
+}
+
+// unsorted reports whether the common outbox may have events for the target.
+func (c *courier) unsorted(ctx context.Context) bool {
+	for from := ""; ; {
+		batch, err := c.queue.Unsorted(ctx, from)
+		if err != nil || len(batch.Entries) > 0 {
+			return true
+		}
+		if from = batch.Next; from == "" {
+			return false
 		}
 	}
 }
@@ -128,12 +194,14 @@ func (c *courier) pass(ctx context.Context) (sent int, failed error) {
 		if err != nil {
 			return sent, err
 		}
-		d := c.deliver(ctx, batch.Entries)
+		d := c.delivery(new(events.Drafts))
+		if len(batch.Entries) > 0 {
+			c.away.Store(true)
+			d.send(ctx, batch.Entries)
+		}
 		failed, c.untried = cmp.Or(d.failed, failed), d.untried
 		if len(d.done) > 0 {
-			taking, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
-			err := c.queue.Take(taking, d.done)
-			if cancel(); err != nil {
+			if err := c.take(ctx, d.done); err != nil {
 				return sent, err
 			}
 			sent += len(d.done)
@@ -145,6 +213,13 @@ func (c *courier) pass(ctx context.Context) (sent int, failed error) {
 		}
 		whole = whole || from == ""
 	}
+}
+
+// take takes events out of the queue, also when the process is ending.
+func (c *courier) take(ctx context.Context, done []outbox.Entry) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeTimeout)
+	defer cancel()
+	return c.queue.Take(ctx, done)
 }
 
 // mend says which events the target never hears of, once no more are left out.

@@ -3,7 +3,6 @@ package notify
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 
@@ -24,7 +23,8 @@ const (
 // delivery is one attempt to send some of the entries that wait on a route.
 type delivery struct {
 	*courier
-	to target.Target
+	to     target.Target
+	drafts *events.Drafts
 
 	mu sync.Mutex
 	// Guarded by mu: the entries that the target took, how many events or audit entries these
@@ -34,14 +34,22 @@ type delivery struct {
 	failed         error
 	// untried is the key at which the delivery gave up; empty if every object had its turn.
 	untried string
+	// withdrawn says that no further message is to be sent: see offer.
+	withdrawn bool
 }
 
-// deliver sends entries, those of one object in their order. It gives up soon if the target
-// takes none.
-func (c *courier) deliver(ctx context.Context, all []outbox.Entry) *delivery {
-	d := &delivery{courier: c, to: c.s.o.Targets[c.Target]}
+func (c *courier) delivery(drafts *events.Drafts) *delivery {
+	return &delivery{courier: c, to: c.s.o.Targets[c.Target], drafts: drafts}
+}
+
+// send sends entries, those of one object in their order. It gives up soon if the target takes
+// none.
+func (d *delivery) send(ctx context.Context, all []outbox.Entry) {
+	d.mu.Lock()
+	d.done = make([]outbox.Entry, 0, len(all))
+	d.mu.Unlock()
 	batch := target.Batch(d.to)
-	if _, ok := audit.LogAt(c.Bucket); ok {
+	if _, ok := audit.LogAt(d.Bucket); ok {
 		batch = 1 // a page is a batch already
 	}
 	var sending sync.WaitGroup
@@ -59,8 +67,7 @@ func (c *courier) deliver(ctx context.Context, all []outbox.Entry) *delivery {
 		})
 	}
 	sending.Wait()
-	c.s.count(c.Target, func(n *Count) { n.Sent, n.Failed = n.Sent+int64(d.sent), n.Failed+int64(d.failures) })
-	return d
+	d.s.count(d.Target, func(n *Count) { n.Sent, n.Failed = n.Sent+int64(d.sent), n.Failed+int64(d.failures) })
 }
 
 // cut takes n entries off the beginning, and the further ones of the last object among them.
@@ -74,7 +81,13 @@ func cut(all []outbox.Entry, n int) (first, rest []outbox.Entry) {
 func (d *delivery) hopeless() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.done) == 0 && d.failures >= giveUp
+	return d.withdrawn || len(d.done) == 0 && d.failures >= giveUp
+}
+
+func (d *delivery) stands() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.withdrawn
 }
 
 // giveUpAt notes the first key that has not had its turn.
@@ -89,7 +102,7 @@ func (d *delivery) giveUpAt(key string) {
 // drive sends entries one batch after the other. If the target refuses a batch, the entries are
 // tried singly: the target may object to only one.
 func (d *delivery) drive(ctx context.Context, lane []outbox.Entry, batch int) {
-	for len(lane) > 0 && ctx.Err() == nil {
+	for len(lane) > 0 && ctx.Err() == nil && d.stands() {
 		n := min(batch, len(lane))
 		switch {
 		case d.attempt(ctx, lane[:n]):
@@ -126,20 +139,12 @@ func (d *delivery) messages(ctx context.Context, entries []outbox.Entry) ([]targ
 	if l, ok := audit.LogAt(d.Bucket); ok {
 		return d.page(ctx, l, entries[0].Key)
 	}
+	body, err := d.drafts.Message(&d.place, entries)
+	m := target.Message{Body: body}
 	if len(entries) == 1 {
-		body, err := d.place.Tell(&entries[0])
-		return []target.Message{{Key: d.place.Bucket + "/" + entries[0].Key, Body: body}}, 1, err
+		m.Key = d.place.Bucket + "/" + entries[0].Key
 	}
-	var batch struct{ Records []events.Record }
-	for i := range entries {
-		r, _, err := d.place.Record(&entries[i])
-		if err != nil {
-			return nil, 0, err
-		}
-		batch.Records = append(batch.Records, r)
-	}
-	body, err := json.Marshal(batch)
-	return []target.Message{{Body: body}}, len(entries), err
+	return []target.Message{m}, len(entries), err
 }
 
 // page writes the messages for a page of an audit log.

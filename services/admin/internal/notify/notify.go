@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/audit"
@@ -35,8 +36,9 @@ type Options struct {
 	View    func() *control.View
 	Updated func() <-chan struct{}
 	// Mine reports whether this process is the one to send to a target: of all that could,
-	// one should, or the target hears of things more than once.
-	Mine    func(context.Context, setting.Target) bool
+	// one should, or the target hears of things more than once. For several targets it chooses
+	// one of the processes that know any of them.
+	Mine    func(context.Context, ...setting.Target) bool
 	Targets map[setting.Target]target.Target
 	// Audit are the targets that take the audit log; may be empty.
 	Audit []setting.Target
@@ -46,10 +48,13 @@ type Options struct {
 // Sender sends. Safe for concurrent use.
 type Sender struct {
 	o Options
+	// bucket looks a bucket up in the view; nil if there is none.
+	bucket func(object.BucketID) *catalog.Bucket
 
-	mu     sync.Mutex
-	routes map[Route]*courier // guarded by mu
-	counts map[setting.Target]*Count
+	mu      sync.Mutex
+	routes  map[Route]*courier          // guarded by mu
+	sorters map[object.BucketID]*sorter // guarded by mu
+	counts  map[setting.Target]*Count
 }
 
 // Count is what a target has been sent since the start.
@@ -63,7 +68,8 @@ type Count struct {
 
 // New returns a Sender.
 func New(o Options) *Sender {
-	return &Sender{o: o, routes: map[Route]*courier{}, counts: map[setting.Target]*Count{}}
+	bucket := func(id object.BucketID) *catalog.Bucket { return o.View().Bucket(id) }
+	return &Sender{o: o, bucket: bucket, routes: map[Route]*courier{}, sorters: map[object.BucketID]*sorter{}, counts: map[setting.Target]*Count{}}
 }
 
 // Run sends until ctx ends. While no bucket has notifications, it only looks at changes of the
@@ -131,8 +137,12 @@ func Targets(b *catalog.Bucket) []setting.Target {
 // Oldest is the object and the time of the first change that waits in an outbox, as far as the
 // first page tells; the zero time if no change waits.
 func Oldest(ctx context.Context, q *outbox.Queue) (key string, at time.Time, err error) {
+	unsorted, err := q.Unsorted(ctx, "")
+	if err != nil {
+		return "", at, err
+	}
 	waiting, err := q.Next(ctx, "")
-	for _, e := range waiting.Entries {
+	for _, e := range append(waiting.Entries, unsorted.Entries...) {
 		var c events.Change
 		if json.Unmarshal(e.Change, &c) == nil && (at.IsZero() || c.Time.Before(at)) {
 			key, at = e.Key, c.Time
@@ -170,21 +180,32 @@ func (s *Sender) start(ctx context.Context, working *sync.WaitGroup, r Route) {
 	if s.routes[r] != nil {
 		return
 	}
-	c := &courier{s: s, Route: r, queue: r.Queue(s.o.Rows), woken: make(chan struct{}, 1)}
+	c := &courier{s: s, Route: r, queue: r.Queue(s.o.Rows), woken: make(chan struct{}, 1), offers: make(chan *offer)}
 	s.routes[r] = c
+	if c.queue.Common {
+		if c.sorter = s.sorters[r.Bucket]; c.sorter == nil {
+			c.sorter = s.newSorter(r.Bucket)
+			s.sorters[r.Bucket] = c.sorter
+			working.Go(func() { c.sorter.run(ctx) })
+		}
+		c.sorter.couriers[r.Target.String()] = c
+	}
 	working.Go(func() { c.run(ctx) })
 }
 
 // Wake has the events of a bucket looked for at once. It does not wait.
-func (s *Sender) Wake(b object.BucketID) {
+func (s *Sender) Wake(id object.BucketID) {
+	b := s.bucket(id)
+	common := b != nil && events.Several(b.Notifications) && s.o.View().Cluster.Level >= feature.Replicas
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for t := range s.o.Targets {
-		if c := s.routes[Route{b, t}]; c != nil {
-			select {
-			case c.woken <- struct{}{}:
-			default:
-			}
+	switch r := s.sorters[id]; {
+	case r == nil:
+	case common:
+		wake(r.woken)
+	default:
+		for _, c := range r.couriers {
+			wake(c.woken)
 		}
 	}
 }
@@ -198,6 +219,10 @@ func (s *Sender) end(c *courier) bool {
 		return false
 	}
 	delete(s.routes, c.Route)
+	if c.sorter != nil {
+		delete(c.sorter.couriers, c.Target.String())
+		wake(c.sorter.woken)
+	}
 	return true
 }
 

@@ -167,7 +167,7 @@ func TestEventsOutliveTheirBucket(t *testing.T) {
 	before, c := behind(t, p)
 	c.note(t.Context())
 	o := before.o
-	o.View, o.Mine = func() *control.View { return new(control.View) }, func(context.Context, setting.Target) bool { return true }
+	o.View, o.Mine = func() *control.View { return new(control.View) }, func(context.Context, ...setting.Target) bool { return true }
 	var working sync.WaitGroup
 	New(o).resume(t.Context(), &working)
 	working.Wait()

@@ -144,13 +144,24 @@ const dropPages = 10
 // It returns how many, and whether it has to be called again for the rest.
 func (r Route) Drop(ctx context.Context, rows metaapi.Rows, key string) (dropped int, more bool, err error) {
 	q := r.Queue(rows)
+	// The common outbox comes first: its notes may move into the own outbox meanwhile.
+	unsorted, more, err := drop(ctx, key, q.Unsorted, q.Withdraw)
+	if err != nil || more {
+		return unsorted, more, err
+	}
+	dropped, more, err = drop(ctx, key, q.Next, q.Take)
+	return unsorted + dropped, more, err
+}
+
+// drop is Drop for one outbox.
+func drop(ctx context.Context, key string, list func(context.Context, string) (outbox.Batch, error), remove func(context.Context, []outbox.Entry) error) (dropped int, more bool, err error) {
 	for from, pages := key, 0; pages < dropPages || dropped == 0; pages++ {
-		batch, err := q.Next(ctx, from)
+		batch, err := list(ctx, from)
 		if err != nil {
 			return dropped, false, err
 		}
 		waiting := slices.DeleteFunc(batch.Entries, func(e outbox.Entry) bool { return key != "" && e.Key != key })
-		if err := q.Take(ctx, waiting); err != nil {
+		if err := remove(ctx, waiting); err != nil {
 			return dropped, false, err
 		}
 		if dropped += len(waiting); len(waiting) > 0 && batch.Next != "" {

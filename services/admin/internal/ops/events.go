@@ -14,25 +14,26 @@ import (
 	"hangar.example/hangar.git/shared/rows/audit"
 )
 
-// Sends reports whether this process is to send events to a target: of those that know it,
-// the one that has run for longest. So who joins takes nothing over.
-func (o *Ops) Sends(ctx context.Context, target string) bool {
-	if _, others := o.senders(target); len(others) == 0 {
+// Sends reports whether this process is to send events to targets: of those that know any of
+// them, the one that has run for longest. So who joins takes nothing over.
+func (o *Ops) Sends(ctx context.Context, targets ...setting.Target) bool {
+	if _, others := o.senders(targets); len(others) == 0 {
 		return true
 	}
 	o.fleet.Look(ctx)
-	self, others := o.senders(target)
+	self, others := o.senders(targets)
 	return !slices.ContainsFunc(others, func(n Node) bool {
 		return self == nil || n.Started.Before(self.Started) || n.Started.Equal(self.Started) && bytes.Compare(n.ID[:], o.self[:]) < 0
 	})
 }
 
-// senders are the processes that can send to a target: this one, nil until it is heard of,
+// senders are the processes that can send to any of targets: this one, nil until it is heard of,
 // and the others.
-func (o *Ops) senders(target string) (self *Node, others []Node) {
+func (o *Ops) senders(targets []setting.Target) (self *Node, others []Node) {
 	for _, n := range o.fleet.Nodes() {
+		knows := func(t setting.Target) bool { return slices.Contains(n.Targets, t.String()) }
 		switch {
-		case n.Service != ServiceAdmin || !n.Up || !slices.Contains(n.Targets, target):
+		case n.Service != ServiceAdmin || !n.Up || !slices.ContainsFunc(targets, knows):
 		case n.ID == o.self:
 			self = &n
 		default:
@@ -130,8 +131,7 @@ func (o *Ops) EventRoutes(ctx context.Context) ([]EventRoute, error) {
 		r := &all[i]
 		r.Known, r.Problem = slices.Contains(known, r.Target.String()), o.problem(r.Route)
 		q := r.Queue(o.rows)
-		waiting, err := q.Waiting(ctx)
-		if r.Waiting = waiting.Count; err == nil && r.Waiting > 0 {
+		if r.Waiting, err = q.Backlog(ctx); err == nil && r.Waiting > 0 {
 			r.OldestKey, r.Oldest, err = notify.Oldest(ctx, q)
 		}
 		if err != nil {

@@ -93,6 +93,8 @@ type Config struct {
 	// Notifications say who is to hear of changes in a bucket; nil means nobody ever is. They
 	// are looked up for each write, so it must not wait for anything.
 	Notifications func(object.BucketID) setting.Notifications
+	// CommonNotes reports whether one note may be left for several targets; nil: never.
+	CommonNotes func() bool
 	// Told is called when there is something new to hear of in a bucket; nil: nobody hurries.
 	// It must not wait for anything.
 	Told func(object.BucketID)
@@ -198,7 +200,7 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		buffers:  newBuffers(blocks, cfg.WriteMemory, cfg.BlockBytes),
 		reads:    newTokens(cfg.ReadMemory, cfg.BlockBytes),
 		hints:    make(chan hint, maxHints),
-		meter:    outbox.Meter{Rows: rows},
+		meter:    outbox.Meter{Rows: rows, Common: cfg.CommonNotes},
 	}
 	s.ledger = quota.NewLedger(s.Used, cfg.Now)
 	return s

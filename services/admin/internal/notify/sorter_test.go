@@ -1,0 +1,214 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/events"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/rows/outbox"
+	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// listener is a target that takes a time for each message.
+type listener struct {
+	takes time.Duration
+
+	mu    sync.Mutex
+	heard map[string][]events.Record // by key, guarded by mu
+}
+
+func (l *listener) Send(ctx context.Context, message target.Message) error {
+	var m events.Message
+	if err := cmp.Or(json.Unmarshal(message.Body, &m), patience.Sleep(ctx, l.takes)); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.heard[m.Key] = append(l.heard[m.Key], m.Records...)
+	return nil
+}
+
+func (l *listener) Close() {}
+
+// count is how many events the listener has heard. It fails for one that came twice or too early.
+func (l *listener) count(t *testing.T) (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key, records := range l.heard {
+		for i := 1; i < len(records); i++ {
+			if records[i-1].S3.Object.Sequencer >= records[i].S3.Object.Sequencer {
+				t.Fatalf("event %d of %s came twice or too early", i, key)
+			}
+		}
+		n += len(records)
+	}
+	return n
+}
+
+// audience is a bucket with a quick target, a slow one that is named as in MinIO, and one that hangs.
+type audience struct {
+	*Sender
+	rows              *metatest.Rows
+	bucket            *catalog.Bucket
+	quick, slow, dead *listener
+}
+
+func webhook(name string) setting.Target {
+	return setting.Target{Kind: setting.WebhookTarget, Name: name}
+}
+
+func newAudience() *audience {
+	a := &audience{rows: metatest.NewRows(), bucket: &catalog.Bucket{ID: object.BucketID{1}, State: catalog.BucketActive}}
+	targets := map[setting.Target]target.Target{}
+	add := func(name, form string, takes time.Duration) *listener {
+		l := &listener{takes: takes, heard: map[string][]events.Record{}}
+		targets[webhook(name)] = l
+		a.bucket.Notifications = append(a.bucket.Notifications,
+			setting.Notification{ID: `"` + name, ARN: "arn:" + form + ":sqs::" + name + ":webhook", Events: []string{"s3:ObjectRemoved:*"}})
+		return l
+	}
+	a.quick, a.slow, a.dead = add("quick", "hangar", 0), add("slow", "minio", 3*offerStands), add("dead", "hangar", 1000*time.Hour)
+	view := new(control.View)
+	view.Cluster.Level = feature.Replicas
+	a.Sender = New(Options{
+		Rows: a.rows, Targets: targets, Log: slog.New(slog.DiscardHandler), View: func() *control.View { return view },
+		Mine: func(context.Context, ...setting.Target) bool { return true },
+	})
+	a.Sender.bucket = func(object.BucketID) *catalog.Bucket { return a.bucket }
+	return a
+}
+
+// delete deletes each of some objects as a gateway does, with common notes or with those of level 12.
+func (a *audience) delete(t *testing.T, common bool) {
+	meter := &outbox.Meter{Rows: a.rows, Common: func() bool { return common }}
+	for i := range objects {
+		at := versions.Location{Bucket: a.bucket.ID, Key: fmt.Sprint(i)}
+		teller := events.Tell(t.Context(), meter, a.bucket.Notifications, at, time.Now)
+		err := teller.Replaces(nil)
+		if err == nil {
+			_, err = a.rows.Put(teller.Context(t.Context()), metaapi.RowKey{Table: metaapi.Objects, Bucket: at.Bucket, Key: at.Key}, nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.Wake(a.bucket.ID)
+}
+
+func (a *audience) backlog(t *testing.T, name string) int64 {
+	n, err := Route{a.bucket.ID, webhook(name)}.Queue(a.rows).Backlog(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// TestTargetsWaitForNoOther: beside a slow target and one that hangs, a quick one is held up once.
+// All hear of each change once and in order, also of the notes from before an upgrade.
+func TestTargetsWaitForNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAudience()
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer stop()
+		for to := range a.o.Targets {
+			a.start(ctx, &running, Route{a.bucket.ID, to})
+		}
+		synctest.Wait()
+		const rounds = 6
+		for round := 1; round <= rounds; round++ {
+			a.delete(t, round != 3)
+			if synctest.Wait(); round == 3 { // gateways of level 12 do not wake the sorter
+				a.delete(t, true)
+				round++
+				time.Sleep(longRest)
+				synctest.Wait()
+			}
+			if n := a.quick.count(t); n != round*objects {
+				t.Fatalf("in round %d the quick target has heard %d events", round, n)
+			}
+			if time.Sleep(longestGathering); round == 1 {
+				time.Sleep(offerStands)
+			}
+		}
+		time.Sleep(time.Hour)
+		if n := a.slow.count(t); n != rounds*objects || a.backlog(t, "slow")+a.backlog(t, "quick") != 0 || a.backlog(t, "dead") != rounds*objects {
+			t.Errorf("the slow target has heard %d events; %d wait for the dead one", n, a.backlog(t, "dead"))
+		}
+		for l, want := range map[*listener]string{a.quick: `"quick ObjectRemoved:Delete`, a.slow: `"slow s3:ObjectRemoved:Delete`} {
+			for _, r := range slices.Concat(slices.Collect(maps.Values(l.heard))...) {
+				if got := r.S3.Configuration + " " + r.Name; got != want {
+					t.Fatalf("%s, want %s", got, want)
+				}
+			}
+		}
+	})
+}
+
+// TestDropLeavesTheEventsOfOthers: events that nobody has sorted yet are shown and dropped for one
+// target alone.
+func TestDropLeavesTheEventsOfOthers(t *testing.T) {
+	a := newAudience()
+	a.delete(t, false)
+	a.delete(t, true)
+	dead := Route{a.bucket.ID, webhook("dead")}
+	for _, step := range []struct {
+		key  string
+		want int
+	}{{"1", 2}, {"", 2*objects - 2}} {
+		if n, more, err := dead.Drop(t.Context(), a.rows, step.key); n != step.want || more || err != nil {
+			t.Errorf("drop %q: %d, %v, %v; want %d", step.key, n, more, err, step.want)
+		}
+	}
+	if a.backlog(t, "dead") != 0 || a.backlog(t, "quick") != 2*objects {
+		t.Errorf("%d and %d wait", a.backlog(t, "dead"), a.backlog(t, "quick"))
+	}
+}
+
+// TestCommonEventsOutliveTheirBucket: a route does not end while the common outbox has events for it.
+func TestCommonEventsOutliveTheirBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAudience()
+		a.delete(t, true)
+		(&courier{s: a.Sender, Route: Route{a.bucket.ID, webhook("quick")}}).note(t.Context())
+		o := a.o
+		o.Rows = unsortable{a.rows, time.Now().Add(time.Minute)}
+		var working sync.WaitGroup
+		New(o).resume(t.Context(), &working)
+		if working.Wait(); len(a.quick.heard) != objects || a.backlog(t, "slow") != objects {
+			t.Errorf("%d objects were heard of, %d events wait for a target without a courier", len(a.quick.heard), a.backlog(t, "slow"))
+		}
+	})
+}
+
+// unsortable are rows that refuse the sorter's writes until a time.
+type unsortable struct {
+	metaapi.Rows
+	until time.Time
+}
+
+func (u unsortable) UpdateMany(ctx context.Context, changes []metaapi.Change) []metaapi.Changed {
+	if len(changes) == objects && time.Now().Before(u.until) {
+		return []metaapi.Changed{{Err: context.DeadlineExceeded}}
+	}
+	return u.Rows.UpdateMany(ctx, changes)
+}

@@ -1,0 +1,140 @@
+package events
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/outbox"
+)
+
+// The terms of a target in a common note are one of these letters, and then the id of the rule.
+// Stored format.
+const amazonTerms, minioTerms = "a", "m"
+
+func terms(rule, form string) string {
+	if form == setting.MinIO {
+		return minioTerms + rule
+	}
+	return amazonTerms + rule
+}
+
+// decode reads a change as its target is to hear of it.
+func decode(e *outbox.Entry) (c Change, err error) {
+	if err := json.Unmarshal(e.Change, &c); err != nil {
+		return c, fault.Wrap(fault.Corrupt, err, "a change of %q", e.Key)
+	}
+	if e.Terms != "" {
+		c.Rule = e.Terms[1:]
+	}
+	if strings.HasPrefix(e.Terms, minioTerms) {
+		c.Form = setting.MinIO
+	}
+	return c, nil
+}
+
+// draft is the JSON of a record without the two values that differ between targets.
+type draft struct {
+	event, rule                 string
+	beforeRule, beforeSequencer []byte
+}
+
+const ruleField, lastField = `"configurationId":`, `"}}}`
+
+func (p *Place) draft(e *outbox.Entry) (*draft, error) {
+	c, err := decode(e)
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(p.record(e.Key, &c))
+	if err != nil {
+		return nil, fault.Wrap(fault.Internal, err, "encode an event")
+	}
+	at := bytes.Index(text, []byte(ruleField)) + len(ruleField) // quotes within texts are escaped
+	return &draft{event: c.Event, rule: c.Rule, beforeRule: text[:at], beforeSequencer: text[at+len(`""`) : len(text)-len(lastField)]}, nil
+}
+
+// Drafts write messages about the changes in one bucket. They remember the changes of common
+// notes, so that a change is decoded and encoded once for all its targets: keep them no longer
+// than the entries. The zero value is ready. Safe for concurrent use.
+type Drafts struct {
+	mu sync.Mutex
+	// Guarded by mu: the drafts of common notes, and the ids of rules as JSON.
+	drafts map[draftKey]*draft
+	rules  map[string][]byte
+}
+
+// draftKey names a common note by the memory of its change, which all its entries share.
+type draftKey struct {
+	change *byte
+	form   byte
+}
+
+// of returns the draft for an entry, and the id of the entry's rule as JSON.
+func (d *Drafts) of(p *Place, e *outbox.Entry) (found *draft, rule []byte, err error) {
+	if e.Terms == "" || len(e.Change) == 0 {
+		if found, err = p.draft(e); err != nil {
+			return nil, nil, err
+		}
+		return found, quote(found.rule), nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.drafts == nil {
+		d.drafts, d.rules = map[draftKey]*draft{}, map[string][]byte{}
+	}
+	key, id := draftKey{&e.Change[0], e.Terms[0]}, e.Terms[1:]
+	if found = d.drafts[key]; found == nil {
+		if found, err = p.draft(e); err != nil {
+			return nil, nil, err
+		}
+		d.drafts[key] = found
+	}
+	if rule = d.rules[id]; rule == nil {
+		rule = quote(id)
+		d.rules[id] = rule
+	}
+	return found, rule, nil
+}
+
+func quote(s string) []byte {
+	text, _ := json.Marshal(s) // of a text, which cannot fail
+	return text
+}
+
+// Message writes the message about entries: a Message for one entry, and for several entries
+// only its Records.
+func (d *Drafts) Message(p *Place, entries []outbox.Entry) (b []byte, err error) {
+	for i := range entries {
+		e := &entries[i]
+		found, rule, err := d.of(p, e)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(entries) == 1:
+			b = fmt.Appendf(b, `{"EventName":%s,"Key":%s,"Records":[`, quote(found.event), quote(p.Bucket+"/"+e.Key))
+		case i == 0:
+			const spare = 16 // for records that are longer than the first
+			size := len(found.beforeRule) + len(rule) + len(found.beforeSequencer) + 2*len(e.Sub) + spare
+			b = append(make([]byte, 0, len(entries)*size), `{"Records":[`...)
+		default:
+			b = append(b, ',')
+		}
+		b = append(append(append(b, found.beforeRule...), rule...), found.beforeSequencer...)
+		b = append(appendSequencer(b, e.Sub), lastField...)
+	}
+	return append(b, "]}"...), nil
+}
+
+// appendSequencer appends a Sub in upper-case hexadecimal digits.
+func appendSequencer(b []byte, sub string) []byte {
+	const digits = "0123456789ABCDEF"
+	for i := range len(sub) {
+		b = append(b, digits[sub[i]>>4], digits[sub[i]&0xF])
+	}
+	return b
+}

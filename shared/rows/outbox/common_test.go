@@ -1,0 +1,93 @@
+package outbox_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+	"hangar.example/hangar.git/shared/rows/outbox"
+)
+
+func leave(t *testing.T, rows metaapi.Rows, key string, n register.Note) {
+	t.Helper()
+	ctx := metaapi.WithNotes(t.Context(), func(*metaapi.Value) []register.Note { return []register.Note{n} })
+	if _, err := rows.Put(ctx, objectRow(key), nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+var forBoth = outbox.LeaveCommon([]outbox.Reader{{Name: readers[0], Terms: "first"}, {Name: readers[1], Terms: "second"}}, 0, []byte("1"))
+
+func takeNone(_ context.Context, _ string, all []outbox.Entry) []outbox.Entry { return all }
+
+// TestCommonNotesAreStoredSo: the head is a stored format, and one that is cut short is refused.
+func TestCommonNotesAreStoredSo(t *testing.T) {
+	const head = "\x02\x06reader\x05first\x07another\x06second"
+	if string(forBoth.Text) != head+"1" || forBoth.List != 161 || forBoth.Name != "\x81\x1c\x9d\xc5\x00\x00" {
+		t.Errorf("%q", forBoth)
+	}
+	for cut := range len(head) {
+		rows, short := metatest.NewRows(), forBoth
+		short.Text = []byte(head[:cut])
+		leave(t, rows, "k", short)
+		if _, _, err := (outbox.Common{Rows: rows, Bucket: bucket}).Sort(t.Context(), "", takeNone); !fault.Is(err, fault.Corrupt) {
+			t.Errorf("%d bytes: %v", cut, err)
+		}
+	}
+}
+
+// TestOwnNotesWaitForCommonOnes: however far back in the common outbox an earlier change of the
+// object is, the reader hears of that change first, with the same Sub by either way.
+func TestOwnNotesWaitForCommonOnes(t *testing.T) {
+	const many = metaapi.MaxScanLimit + 10
+	rows := metatest.NewRows()
+	own, err := outbox.Leave(reader, 0, 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range many {
+		leave(t, rows, fmt.Sprint("m", i), forBoth)
+	}
+	leave(t, rows, "a", own)
+	leave(t, rows, "z", forBoth)
+	leave(t, rows, "z", own)
+	q := outbox.Queue{Rows: rows, Bucket: bucket, Reader: reader, Common: true}
+	if b, err := q.Next(t.Context(), ""); err != nil || len(b.Entries) != 1 || b.Entries[0].Key != "a" {
+		t.Fatalf("%+v, %v", b, err)
+	}
+	if n, err := q.Backlog(t.Context()); n != many+3 || err != nil {
+		t.Errorf("%d wait, %v", n, err)
+	}
+	unsorted, err := q.Unsorted(t.Context(), "z")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if free, err := q.Free(t.Context(), unsorted.Entries); len(free) > 0 || err != nil {
+		t.Errorf("free although an own note waits: %+v, %v", free, err)
+	}
+	if n, _, err := (outbox.Common{Rows: rows, Bucket: bucket}).Sort(t.Context(), "z", takeNone); n != 1 || err != nil {
+		t.Fatal(n, err)
+	}
+	b, err := q.Next(t.Context(), "z")
+	if err != nil || len(b.Entries) != 2 || fmt.Sprint(b.Entries[0]) != fmt.Sprint(unsorted.Entries[0]) || b.Entries[0].Terms != "first" {
+		t.Errorf("%+v, %v", b, err)
+	}
+}
+
+// TestFullCommonOutbox: writers leave own notes when nobody sorts, and before the feature level.
+func TestFullCommonOutbox(t *testing.T) {
+	rows := metatest.NewRows()
+	has := func(level bool) bool {
+		return (&outbox.Meter{Rows: rows, Most: 1, Common: func() bool { return level }}).HasCommon(t.Context(), bucket)
+	}
+	if has(false) || !has(true) {
+		t.Error("an empty common outbox is for the feature level")
+	}
+	if leave(t, rows, "k", forBoth); has(true) {
+		t.Error("a full common outbox takes notes")
+	}
+}
