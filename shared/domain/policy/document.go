@@ -39,6 +39,8 @@ type principals struct {
 	all    bool
 	ids    map[string]bool
 	except bool
+	// service says that logService is named too.
+	service bool
 }
 
 // String is the document as it was set, without needless spaces.
@@ -311,9 +313,14 @@ func (s *statement) parseWho(in map[string]json.RawMessage, bucket *string, _ bo
 		return malformed(invalid, "NotPrincipal goes with Deny only: it would allow everybody else")
 	}
 	if text[0] == '{' {
-		kinds, err := elements(text, "AWS")
-		if err != nil || kinds["AWS"] == nil {
+		kinds, err := elements(text, "AWS", "Service")
+		if err != nil || len(kinds) == 0 {
 			return malformed(invalid, "only access keys can be named here, as \"AWS\"")
+		}
+		if kinds["Service"] != nil {
+			if err := s.parseService(kinds["Service"]); err != nil || kinds["AWS"] == nil {
+				return because(invalid, err)
+			}
 		}
 		text = kinds["AWS"]
 	} else if string(text) != `"*"` {
@@ -429,7 +436,7 @@ func (s *statement) parseConditions(in map[string]json.RawMessage, _ *string, va
 		}
 		for fact, text := range facts {
 			c := condition{operator: op, deny: s.deny}
-			if c.key, known = findKey(fact); !known {
+			if c.key, known = s.findKey(fact); !known {
 				return malformed("Policy has an invalid condition key", "%q", fact)
 			}
 			values, err := words(text, true)

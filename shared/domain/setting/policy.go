@@ -15,6 +15,12 @@ var ErrPublic = errors.New("public access is blocked")
 var bucketPolicy = &definition[*policy.Document, struct{}]{
 	about: About{Name: "policy", Title: "A policy", Level: feature.Policies},
 	in:    func(s *Settings) **policy.Document { return &s.Policy },
+	from: func(d *policy.Document) feature.Level {
+		if d.NamesService() {
+			return feature.Replicas
+		}
+		return feature.Policies
+	},
 	follows: func(d *policy.Document, s *Settings) error {
 		if d != nil && s.PublicAccessBlock != nil && s.PublicAccessBlock.BlockPublicPolicy && d.Public() {
 			return fault.Wrap(fault.Denied, ErrPublic, "The policy is public, and BlockPublicPolicy of the bucket's public access block refuses such.")
