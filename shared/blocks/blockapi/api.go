@@ -58,8 +58,8 @@ type Block struct {
 	// the call it came with returns, unless that call says otherwise.
 	Data []byte
 	// Hashed says that Data was checked against Hash in this process, or was
-	// just read against a checksum taken after such a check: a receiver need
-	// not hash it again. It never travels.
+	// just held against a checksum that was taken together with the hash: a
+	// receiver need not hash Data again. Hashed never travels.
 	Hashed bool
 }
 

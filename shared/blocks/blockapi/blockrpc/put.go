@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zeebo/xxh3"
+
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -52,6 +54,7 @@ func (c *Client) Write(ctx context.Context, owner blockapi.Owner, buf []byte, na
 		c.Recycle(buf)
 		return err
 	}
+	plainSum := xxh3.Hash(buf) // before the hash: a bit that flips in between fails the checksum
 	b, own := c.codec.Encode(buf)
 	if !own && len(buf) <= cap(buf)/2 {
 		b.Data, own = c.copied(buf), true // the last of an object would hold more than it needs
@@ -60,7 +63,7 @@ func (c *Client) Write(ctx context.Context, owner blockapi.Owner, buf []byte, na
 		c.Recycle(buf)
 	}
 	named(b.Hash)
-	w := &write{client: c, what: "store block", owner: owner, block: b}
+	w := &write{client: c, what: "store block", owner: owner, block: b, plainSum: plainSum}
 	if err := w.address(); err != nil {
 		w.letGo()
 		return err
@@ -80,6 +83,8 @@ type write struct {
 	what   string
 	owner  blockapi.Owner
 	block  blockapi.Block // its data is recycled in the end
+	// plainSum is the checksum of the block's content.
+	plainSum uint64
 	// held is how much of the memory for stragglers it takes.
 	held int64
 
@@ -120,7 +125,7 @@ func (w *write) address() error {
 	if err != nil {
 		return err
 	}
-	m, err := putToWire(at.epoch, w.owner, w.block)
+	m, err := putToWire(at.epoch, w.owner, w.block, w.plainSum)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package blockrpc
 
 import (
+	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/proto"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -65,10 +66,14 @@ func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 	return o, fixed(o.Manifest[:], w.GetManifest(), "manifest id")
 }
 
-func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block) (rpc.Message, error) {
-	head, err := marshal(&blockpb.PutRequest{
-		Owner: ownerToWire(o), Hash: b.Hash[:], PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding), Epoch: epoch,
-	})
+// putToWire encodes a put. plainSum is the checksum of the content that was hashed. A compressed
+// block goes without: each node makes sure that the block decodes to its hash.
+func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64) (rpc.Message, error) {
+	w := &blockpb.PutRequest{Owner: ownerToWire(o), Hash: b.Hash[:], PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding), Epoch: epoch}
+	if b.Encoding == blockapi.Plain {
+		w.Checksum = putSum(b.Hash, plainSum)
+	}
+	head, err := marshal(w)
 	return rpc.Message{Head: head, Payload: b.Data}, err
 }
 
@@ -81,8 +86,14 @@ func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Bloc
 		return 0, o, b, err
 	}
 	b, err = blockFromWire(w.GetHash(), w.GetPlainBytes(), w.GetEncoding(), m.Payload)
+	// The sender has hashed the block, and the checksum says that block and hash arrived whole.
+	b.Hashed = m.Near || w.Checksum != nil && b.Encoding == blockapi.Plain && b.PlainBytes == int64(len(b.Data)) &&
+		w.GetChecksum() == *putSum(b.Hash, xxh3.Hash(b.Data))
 	return w.GetEpoch(), o, b, err
 }
+
+// putSum binds the checksum of a block's content to the block's hash.
+func putSum(h object.Hash, contentSum uint64) *uint64 { return new(xxh3.HashSeed(h[:], contentSum)) }
 
 func blockFromWire(hash []byte, plainBytes int64, encoding uint32, data []byte) (b blockapi.Block, err error) {
 	if encoding > 0xFF {

@@ -18,7 +18,7 @@ import (
 func TestWireRoundTrips(t *testing.T) {
 	o, b := blocktest.Owner(), blocktest.BlockOf(blocktest.Random(10))
 	b.Encoding = blockapi.Zstd
-	m, err := putToWire(7, o, b)
+	m, err := putToWire(7, o, b, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,10 +103,43 @@ func TestWhatIsHashed(t *testing.T) {
 	}
 }
 
+// TestWhichPutsAreHashed: a node hashes each block from another process, unless the checksum
+// shows that content, size and hash are as the sender had them.
+func TestWhichPutsAreHashed(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(w *blockpb.PutRequest, payload []byte)
+		trusted bool
+	}{
+		"whole":                 {func(*blockpb.PutRequest, []byte) {}, true},
+		"from an earlier build": {change: func(w *blockpb.PutRequest, _ []byte) { w.Checksum = nil }},
+		"other content":         {change: func(_ *blockpb.PutRequest, payload []byte) { payload[500] ^= 1 }},
+		"another hash":          {change: func(w *blockpb.PutRequest, _ []byte) { w.Hash[3] ^= 1 }},
+		"another size":          {change: func(w *blockpb.PutRequest, _ []byte) { w.PlainBytes++ }},
+		"another encoding":      {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding = uint32(blockapi.Zstd) }},
+	} {
+		sent := blocktest.BlockOf(blocktest.Random(1000))
+		m, err := putToWire(1, blocktest.Owner(), sent, xxh3.Hash(sent.Data))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var w blockpb.PutRequest
+		if err := unmarshal(m.Head, &w); err != nil {
+			t.Fatal(err)
+		}
+		c.change(&w, m.Payload)
+		if m.Head, err = marshal(&w); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, got, err := putFromWire(m); err != nil || got.Hashed != c.trusted {
+			t.Errorf("%s: trusted %v, %v", name, got.Hashed, err)
+		}
+	}
+}
+
 // FuzzHeads feeds arbitrary bytes to every decoder: nothing panics, and what is
 // refused is refused as Invalid.
 func FuzzHeads(f *testing.F) {
-	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")))
+	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")), 0)
 	if err != nil {
 		f.Fatal(err)
 	}
