@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -60,10 +61,17 @@ type buffers struct {
 	*tokens
 	blocks     blockapi.Store
 	blockBytes int
+	// extra has a place for each block that is on its way beside another block of its stream.
+	extra chan struct{}
 }
 
+// extraPerProcessor sizes buffers.extra. One upload needs several blocks on their way to keep
+// the disks busy. Many uploads keep the disks busy together: more blocks would only wait in
+// memory, here and in each node, and fall out of the processors' caches.
+const extraPerProcessor = 4
+
 func newBuffers(blocks blockapi.Store, memory, blockBytes int64) *buffers {
-	return &buffers{newTokens(memory, blockBytes), blocks, int(blockBytes)}
+	return &buffers{newTokens(memory, blockBytes), blocks, int(blockBytes), make(chan struct{}, extraPerProcessor*max(runtime.GOMAXPROCS(0), 2))}
 }
 
 // get waits for a buffer. A writer may hold others meanwhile as long as those

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -72,7 +74,8 @@ func (s *Service) open(ctx context.Context, c content, offset, length int64) (io
 		c.manifests = c.manifests[1:]
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	r := &reader{s: s, memory: s.readMemory(ctx), ctx: ctx, cancel: cancel, content: c, skip: offset, unasked: length, ended: s.reading.begin(c.version)}
+	r := &reader{s: s, memory: s.readMemory(ctx), ctx: ctx, cancel: cancel, content: c, skip: offset, unasked: length, width: min(leastWidth, s.cfg.ReadWindow),
+		ended: s.reading.begin(c.version)}
 	if err := r.advance(); err != nil {
 		return nil, err // advance gave everything back
 	}
@@ -98,6 +101,7 @@ type reader struct {
 	list    listing  // the page of hashes in use
 	ahead   *listing // the page after it, being read
 	window  []*fetch // blocks asked for, in order
+	width   int      // of the window, see adapt
 	current *fetch   // the block being handed out
 	rest    []byte   // what is left of it
 	err     error    // final
@@ -122,6 +126,7 @@ type fetch struct {
 	err     error
 	inline  bool // plain is no block: no token was taken for it
 	arrived sync.WaitGroup
+	onWay   atomic.Bool
 }
 
 // Read implements io.Reader.
@@ -201,7 +206,8 @@ func (r *reader) advance() error {
 	}
 	r.drop(r.current)
 	r.current = nil
-	for len(r.window) < r.s.cfg.ReadWindow && r.unasked > 0 {
+	r.adapt()
+	for len(r.window) < r.width && r.unasked > 0 {
 		more, err := r.ask()
 		if err != nil {
 			return r.finish(err)
@@ -225,6 +231,21 @@ func (r *reader) advance() error {
 	}
 	r.rest = f.plain[f.lo:f.hi]
 	return nil
+}
+
+// leastWidth is the block that is handed out and the block after it.
+const leastWidth = 2
+
+// adapt reads further ahead while the client waits for the nodes, and less far while the blocks
+// wait for the client: a slow client holds little memory.
+func (r *reader) adapt() {
+	switch {
+	case len(r.window) == 0:
+	case r.window[0].onWay.Load():
+		r.width = r.s.cfg.ReadWindow
+	case r.width > leastWidth && !slices.ContainsFunc(r.window, func(f *fetch) bool { return f.onWay.Load() }):
+		r.width--
+	}
 }
 
 // ask sends for the next block. With others on their way it does so only if
@@ -279,7 +300,11 @@ func (r *reader) send(f *fetch) {
 	case alone:
 		r.get(f)
 	default:
-		f.arrived.Go(func() { r.get(f) })
+		f.onWay.Store(true)
+		f.arrived.Go(func() {
+			r.get(f)
+			f.onWay.Store(false)
+		})
 	}
 }
 

@@ -29,6 +29,7 @@ type stream struct {
 	cipher                // to encrypt with
 	room   int            // for content in a block
 	slots  chan struct{}  // one per block on its way
+	first  chan struct{}  // the place of a block that needs none of buffers.extra
 	flying sync.WaitGroup // blocks and pages
 	naming sync.WaitGroup // blocks whose hash is not known yet
 
@@ -59,6 +60,7 @@ func (s *Service) newStream(ctx context.Context, at Location, version object.Ver
 		},
 		cipher: c, room: c.Room(int(s.cfg.BlockBytes)),
 		slots: make(chan struct{}, s.cfg.WriteWindow),
+		first: make(chan struct{}, 1),
 		kept:  now,
 	}
 	forget := context.AfterFunc(while, func() {
@@ -130,15 +132,13 @@ func (w *stream) add(buf []byte, n int, last bool) error {
 	if err == nil && w.page.Len() == w.s.cfg.PageBlocks {
 		err = w.flush()
 	}
+	var taken chan struct{}
+	if err == nil {
+		taken, err = w.takePlace()
+	}
 	if err != nil {
 		w.s.buffers.put(buf)
 		return err
-	}
-	select {
-	case w.slots <- struct{}{}:
-	case <-w.ctx.Done():
-		w.s.buffers.put(buf)
-		return w.failure(w.ctx.Err())
 	}
 	w.mu.Lock()
 	at := len(w.page)
@@ -149,7 +149,7 @@ func (w *stream) add(buf []byte, n int, last bool) error {
 	w.flying.Go(func() {
 		named := sync.OnceFunc(w.naming.Done)
 		defer named() // or never will be
-		defer func() { <-w.slots }()
+		defer func() { <-taken; <-w.slots }()
 		data, err := w.Seal(buf, n, place)
 		if err != nil {
 			w.s.buffers.put(buf)
@@ -170,6 +170,27 @@ func (w *stream) add(buf []byte, n int, last bool) error {
 		w.begun.Store(true)
 	})
 	return nil
+}
+
+// takePlace waits until another block may be on its way. The caller gives back a slot, and a
+// place in the channel that is returned.
+func (w *stream) takePlace() (chan struct{}, error) {
+	select {
+	case w.slots <- struct{}{}:
+	case <-w.ctx.Done():
+		return nil, w.failure(w.ctx.Err())
+	}
+	select {
+	case w.first <- struct{}{}:
+		return w.first, nil
+	default:
+	}
+	select { // the stream's end frees first
+	case w.first <- struct{}{}:
+		return w.first, nil
+	case w.s.buffers.extra <- struct{}{}:
+		return w.s.buffers.extra, nil
+	}
 }
 
 // failure is why the stream stopped: the first block that could not be
