@@ -39,6 +39,7 @@ func Main[C any](about, version string, run func(ctx context.Context, c C, versi
 		if err := config.Parse(&c, os.Environ()); err != nil {
 			return err
 		}
+		SaveMemory(ctx)
 		return run(ctx, c, version)
 	})
 }
