@@ -34,6 +34,7 @@ func main() {
 	flag.DurationVar(&o.long, "for", 0, "measure memory instead, under a mixed load of this length")
 	flag.DurationVar(&o.steady, "steady", 0, "measure how long single small writes take instead, under an even load of this length")
 	flag.DurationVar(&o.idle, "idle", 0, "measure the memory of idle processes instead, after a rest of this length")
+	flag.IntVar(&o.slow, "slow", 0, "measure the memory of processes instead, while this many slow clients upload and download")
 	faults := flag.Bool("faults", false, "measure three nodes instead of which one is killed, paused or slowed down")
 	scrub := flag.Bool("scrub", false, "measure reads beside a scrub instead")
 	polls := flag.Bool("polls", false, "measure polls of K2V instead")
@@ -58,6 +59,8 @@ func main() {
 		what, turn = runFaults, 15*time.Second
 	case o.long > 0:
 		what = runLong
+	case o.slow > 0:
+		what = runSlow
 	case o.idle > 0:
 		what = runIdle
 	case o.steady > 0:

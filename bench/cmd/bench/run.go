@@ -29,6 +29,7 @@ type options struct {
 	long     time.Duration // of one load
 	steady   time.Duration // of an even load
 	idle     time.Duration // of a rest
+	slow     int           // clients
 }
 
 // runs reports whether a workload was asked for.
