@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -264,5 +265,54 @@ func TestConsoleOfLogs(t *testing.T) {
 	}
 	if said := operate(t, s.Admin, "events", "drop", "orders", harness.Bucket, "a", "--yes"); !strings.Contains(said, "dropped: 1") {
 		t.Error(said)
+	}
+}
+
+// TestAuditOfSignIns: sign-ins at the console and refused tokens are in the log, without secrets.
+func TestAuditOfSignIns(t *testing.T) {
+	t.Parallel()
+	s := harness.Start(t)
+	ctx := testContext(t, 3*time.Minute)
+	var token struct{ SecretToken string }
+	s.AdminCall(http.MethodPost, "/v2/CreateAdminToken", map[string]any{"name": "ada", "scope": []string{"ListBuckets"}}, &token)
+	const mistyped = "a-secret-in-the-wrong-field"
+	for _, c := range []struct {
+		method, path, bearer, body string
+		status                     int
+	}{
+		{http.MethodPost, "/console/login", "", `{"token":"` + harness.AdminToken + `"}`, 204},
+		{http.MethodPost, "/console/login", "", `{"token":"` + token.SecretToken + `"}`, 204},
+		{http.MethodPost, "/console/login", "", `{"accessKeyId":"` + harness.AccessKey + `","secretAccessKey":"` + harness.SecretKey + `"}`, 204},
+		{http.MethodPost, "/console/login", "", `{"accessKeyId":"` + harness.AccessKey + `","secretAccessKey":"` + mistyped + `"}`, 403},
+		{http.MethodPost, "/console/login", "", `{"accessKeyId":"` + mistyped + `"}`, 403},
+		{http.MethodGet, "/console/enter?ticket=" + mistyped, "", "", 200},
+		{http.MethodGet, "/v2/ListKeys", "", "", 403}, // no token, no entry
+		{http.MethodGet, "/v2/ListKeys", token.SecretToken, "", 403},
+		{http.MethodGet, "/v2/ListBuckets", mistyped, "", 403},
+	} {
+		r, err := http.NewRequestWithContext(ctx, c.method, s.Admin+c.path, strings.NewReader(c.body))
+		must(t, err)
+		if r.Header.Set("X-Hangar-Console", "1"); c.bearer != "" {
+			r.Header.Set("Authorization", "Bearer "+c.bearer)
+		}
+		resp, err := http.DefaultClient.Do(r)
+		must(t, err)
+		if resp.Body.Close(); resp.StatusCode != c.status {
+			t.Fatalf("%s %s: %s", c.path, c.body, resp.Status)
+		}
+	}
+	awaitThat(t, ctx, "the last entry", func() bool { return len(auditEntries(t, s.Admin, "--operation", "ListBuckets")) > 0 })
+	var got []string
+	for _, e := range auditEntries(t, s.Admin, "--who", "127.0.0.1")[1:] {
+		got = append(got, e.Operation+" "+cmp.Or(e.Key, e.Name)+" "+e.Error)
+	}
+	want := []string{
+		"SignIn HANGAR_ADMIN_TOKEN ", "SignIn ada ", "SignIn " + harness.AccessKey + " ", "SignIn " + harness.AccessKey + " AccessDenied",
+		"SignIn  AccessDenied", "SignIn  AccessDenied", "ListKeys ada AccessDenied", "ListBuckets  AccessDenied",
+	}
+	text := operate(t, s.Admin, "audit") + operate(t, s.Admin, "audit", "--json")
+	secrets := []string{mistyped, token.SecretToken, harness.AdminToken, harness.SecretKey}
+	if !slices.Equal(got, want) || slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(text, secret) }) {
+		t.Errorf("%q in\n%s", got, text)
 	}
 }

@@ -47,6 +47,7 @@ type Options struct {
 type Auditor struct {
 	o      Options
 	writer *audit.Writer
+	door   door
 
 	mu sync.Mutex
 	// spooled says that the spool file exists. Guarded by mu, which is held while the file changes.
@@ -55,7 +56,7 @@ type Auditor struct {
 
 // New returns an Auditor, with the entries that an earlier process could not store.
 func New(o Options) *Auditor {
-	a := &Auditor{o: o}
+	a := &Auditor{o: o, door: door{opened: make(chan struct{}, 1)}}
 	a.writer = audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Changes, Targets: o.Targets, Ready: a.ready, Logger: o.Log, Stored: func() {
 		a.spool(false)
 		o.Stored(audit.Changes.Bucket())
@@ -93,7 +94,16 @@ func (a *Auditor) ready() error {
 }
 
 // Run stores the entries that had to wait, until ctx ends.
-func (a *Auditor) Run(ctx context.Context) error { return a.writer.Run(ctx) }
+func (a *Auditor) Run(ctx context.Context) error {
+	writing, end := context.WithCancel(context.WithoutCancel(ctx)) // after the door's last entry
+	var keeping sync.WaitGroup
+	defer keeping.Wait()
+	keeping.Go(func() {
+		defer end()
+		a.keepDoor(ctx)
+	})
+	return a.writer.Run(writing)
+}
 
 // spool makes the spool file hold the entries that wait. Without create it leaves a missing file
 // missing.

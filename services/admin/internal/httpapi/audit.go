@@ -14,6 +14,7 @@ import (
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/auditor"
+	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -128,24 +129,60 @@ func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, tok
 	if o.Open || !reveals && (o.Method == http.MethodGet || unaudited.MatchString(o.Name)) {
 		return ctx, nil
 	}
-	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: o.Name, Actor: audit.Actor{Name: "HANGAR_ADMIN_TOKEN", Agent: c.Get(fiber.HeaderUserAgent)}}
+	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: o.Name, Actor: s.stranger(c)}
 	if bearer(c) == "" {
 		e.Via = audit.ViaConsole
 	}
-	if token != nil {
+	if e.Name = configuredName; token != nil {
 		e.Token, e.Name = token.ID, token.Name
 	}
+	ctx, r := s.auditor.Begin(ctx, e)
+	r.Input(parametersOf(c, o.Parameters))
+	return ctx, r
+}
+
+// configuredName is how entries name the admin token of the configuration.
+const configuredName = "HANGAR_ADMIN_TOKEN"
+
+// stranger is who sent a request, as far as the request says without a token.
+func (s *Server) stranger(c *fiber.Ctx) audit.Actor {
+	who := audit.Actor{Agent: c.Get(fiber.HeaderUserAgent)}
 	var forwardedFor []string
 	for _, value := range c.Request().Header.PeekAll(fiber.HeaderXForwardedFor) {
 		forwardedFor = append(forwardedFor, string(value))
 	}
 	peer, _ := netip.AddrFromSlice(c.Context().RemoteIP())
 	if address := s.proxies.Client(peer, forwardedFor); address.IsValid() {
-		e.Address = address.String()
+		who.Address = address.String()
 	}
-	ctx, r := s.auditor.Begin(ctx, e)
-	r.Input(parametersOf(c, o.Parameters))
-	return ctx, r
+	return who
+}
+
+// noteRefusal records that a token does not open an operation. token is nil if it is unknown.
+func (s *Server) noteRefusal(c *fiber.Ctx, operation string, token *catalog.Token) {
+	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: operation, Actor: s.stranger(c), Status: accessDenied.status, Error: accessDenied.code}
+	if token != nil {
+		e.Token, e.Name = token.ID, token.Name
+	}
+	s.auditor.Attempt(e)
+}
+
+// noteSignIn records an attempt to sign in at the console. Only ids that exist are recorded: any
+// other text may be a secret in the wrong field.
+func (s *Server) noteSignIn(c *fiber.Ctx, kind console.Kind, id string, admitted bool) {
+	e := audit.Entry{Via: audit.ViaConsole, Operation: "SignIn", Actor: s.stranger(c), Input: map[string]console.Kind{"with": kind}, Status: http.StatusOK}
+	v := s.ops.View()
+	if t := v.Token(id); kind == console.ByToken && t != nil {
+		e.Token, e.Name = t.ID, t.Name
+	} else if k := v.Key(id); kind == console.ByKey && k != nil {
+		e.Key, e.Name = k.ID, k.Name
+	} else if admitted {
+		e.Name = configuredName
+	}
+	if !admitted {
+		e.Status, e.Error = accessDenied.status, accessDenied.code
+	}
+	s.auditor.Attempt(e)
 }
 
 func parametersOf(c *fiber.Ctx, all []openapi.Parameter) map[string]any {

@@ -206,7 +206,8 @@ func (s *Server) setCookie(c *fiber.Ctx, value string, expires time.Time) {
 func (s *Server) enter(c *fiber.Ctx) error {
 	now := s.ops.Now()
 	ticket, ok := console.Open(c.Query("ticket"), now, s.secretOf)
-	if ok && ticket.Kind == console.ByTicket && s.tickets.take(ticket.ID, ticket.Expires, now) {
+	ok = ok && ticket.Kind == console.ByTicket && s.tickets.take(ticket.ID, ticket.Expires, now)
+	if s.noteSignIn(c, console.ByTicket, "", ok); ok {
 		s.begin(c, console.ByConfigured, "")
 	}
 	c.Set(fiber.HeaderCacheControl, "no-store")
@@ -229,25 +230,33 @@ func (s *Server) login(c *fiber.Ctx) error {
 	if err := readJSON(c, &in); err != nil {
 		return err
 	}
+	kind, id, err := s.signsIn(&in)
+	if s.noteSignIn(c, kind, id, err == nil); err != nil {
+		return err
+	}
+	s.begin(c, kind, id)
+	return c.SendStatus(http.StatusNoContent)
+}
+
+// signsIn says with which kind of secret somebody signs in, and as whom.
+func (s *Server) signsIn(in *signIn) (kind console.Kind, id string, err error) {
 	v, now := s.ops.View(), s.ops.Now()
 	switch {
 	case in.Token != "" && equalToken(in.Token, s.adminToken):
-		s.begin(c, console.ByConfigured, "")
+		return console.ByConfigured, "", nil
 	case in.Token != "":
 		t := v.Authenticate(in.Token, now)
 		if t == nil {
-			return &apiError{http.StatusForbidden, "AccessDenied", "there is no such admin token, or it has expired"}
+			return console.ByToken, "", &apiError{http.StatusForbidden, "AccessDenied", "there is no such admin token, or it has expired"}
 		}
-		s.begin(c, console.ByToken, t.ID)
-	default:
-		k := v.Key(in.AccessKeyID)
-		same := k != nil && subtle.ConstantTimeCompare([]byte(k.Secret), []byte(in.SecretAccessKey)) == 1
-		if !same || k.Expired(now) {
-			return &apiError{http.StatusForbidden, "AccessDenied", "there is no such access key, its secret is another one, or it has expired"}
-		}
-		s.begin(c, console.ByKey, k.ID)
+		return console.ByToken, t.ID, nil
 	}
-	return c.SendStatus(http.StatusNoContent)
+	k := v.Key(in.AccessKeyID)
+	same := k != nil && subtle.ConstantTimeCompare([]byte(k.Secret), []byte(in.SecretAccessKey)) == 1
+	if !same || k.Expired(now) {
+		err = &apiError{http.StatusForbidden, "AccessDenied", "there is no such access key, its secret is another one, or it has expired"}
+	}
+	return console.ByKey, in.AccessKeyID, err
 }
 
 func readJSON(c *fiber.Ctx, v any) error {

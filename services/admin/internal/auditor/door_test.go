@@ -1,0 +1,56 @@
+package auditor
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
+)
+
+// TestAttemptsAreBounded: refusals get few entries an hour, hide no sign-in, and the rest is
+// counted, also when the process ends.
+func TestAttemptsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
+		rows := metatest.NewRows()
+		a := New(Options{Rows: rows, View: func() *control.View { return view }, Stored: func(object.BucketID) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- a.Run(ctx) }()
+		const attempts = 1000
+		for _, addresses := range []int{1, attempts} {
+			time.Sleep(doorHour + time.Second)
+			for i := range attempts {
+				a.Attempt(audit.Entry{Operation: "ListKeys", Error: "AccessDenied", Actor: audit.Actor{Address: fmt.Sprint(i % addresses), Agent: strings.Repeat("ü", 5000)}})
+			}
+			a.Attempt(audit.Entry{Operation: "SignIn", Actor: audit.Actor{Key: "GK1"}})
+		}
+		synctest.Wait()
+		stop()
+		<-ended
+		all, _, err := audit.Changes.Read(t.Context(), rows, audit.Filter{}, "")
+		counts, leftOut := map[string]int{}, ""
+		for _, e := range all {
+			if counts[e.Operation]++; len(e.Agent) > doorAgentBytes {
+				t.Fatalf("an agent of %d bytes", len(e.Agent))
+			}
+			if e.Operation == OperationLeftOut {
+				leftOut += text(e.Input)
+			}
+		}
+		if err != nil || counts["ListKeys"] != perCaller+perHour || counts["SignIn"] != 2 || leftOut != `{"refusals":990,"signIns":0}{"refusals":950,"signIns":0}` {
+			t.Errorf("%v %s, %v", counts, leftOut, err)
+		}
+	})
+}
