@@ -72,6 +72,7 @@ def hangar(program, folder):
     settings = {
         "HANGAR_S3_ADDR": s3, "HANGAR_ADMIN_ADDR": admin, "HANGAR_K2V_ADDR": "", "HANGAR_WEB_ADDR": "",
         "HANGAR_S3_ACLS": "true",  # the suite expects buckets as AWS made them until 2023
+        "HANGAR_BUCKET_LOG_AFTER": "5s",  # the suite waits 5.5 s for the log of a bucket
         "HANGAR_BEHIND_TLS": "true",  # the suite sends keys of SSE-C over plain HTTP
         "HANGAR_SEAL_KEY_FILE": str(folder / "seal.key"),
     }

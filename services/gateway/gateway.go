@@ -81,6 +81,7 @@ type Config struct {
 	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose rights a user gets"`
 	AuditRequests  trail.Audited   `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Requests of clients that the audit log records: off, writes (those that may change something) or all"`
 	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
+	BucketLogAfter time.Duration   `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway gathers the lines of a bucket's log for one log object, from 1s to 1h. A crash loses these lines"`
 	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"100663296" desc:"Memory for data that is read ahead from block nodes, in bytes or as 96MiB"`
 
 	// Seal is for process.Unlock: a gateway has the keys of its View.
@@ -100,6 +101,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_S3_STALL_TIMEOUT must be more than 0s")
 	case c.MinIOMetrics != "" && c.MinIOMetrics != metricsPublic && c.MinIOMetrics != metricsJWT:
 		return fmt.Errorf("HANGAR_S3_MINIO_METRICS must be %s, %s or empty", metricsPublic, metricsJWT)
+	case c.BucketLogAfter < time.Second || c.BucketLogAfter > time.Hour:
+		return errors.New("HANGAR_BUCKET_LOG_AFTER must be between 1s and 1h")
 	case c.Grace < 0:
 		return errors.New("HANGAR_S3_GRACE must not be less than 0s")
 	case c.OIDCIssuer != "" && c.OIDCClient == "":
@@ -215,7 +218,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Unsealed: g.unsealed,
+		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	server := httpd.New(httpd.Config{

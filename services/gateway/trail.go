@@ -14,7 +14,8 @@ import (
 // so that it ends after their last requests.
 func (g *Gateway) keepTrail(group *lifecycle.Group, api *s3.API, seen *metrics) {
 	g.trail = trail.New(trail.Options{
-		Rows: g.deps.Rows, View: g.deps.View, Audited: g.cfg.AuditRequests, Targets: g.cfg.AuditTargets, Now: g.deps.Now, Log: g.deps.Telemetry.Logger,
+		Rows: g.deps.Rows, View: g.deps.View, Audited: g.cfg.AuditRequests, Targets: g.cfg.AuditTargets, DeliverAfter: g.cfg.BucketLogAfter,
+		Now: g.deps.Now, Log: g.deps.Telemetry.Logger,
 	})
 	g.deps.Telemetry.Health.Warn("logs", g.trail.Warnings)
 	seen.add(prometheus.NewCounterFunc(prometheus.CounterOpts{

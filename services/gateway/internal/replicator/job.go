@@ -97,16 +97,16 @@ func (j *job) original(ctx context.Context, version string) (*objects.Original, 
 
 // ruleFor returns the rule that has a version copied, nil if no rule does. news says that the
 // version is known to have been made since the target was set up.
-func (s *shift) ruleFor(v *objects.Info, news bool) *setting.ReplicationRule {
+func (o *order) ruleFor(v *objects.Info, news bool) *setting.ReplicationRule {
 	tags := make([]setting.Tag, len(v.Tags))
 	for i, t := range v.Tags {
 		tags[i] = setting.Tag(t)
 	}
-	rule := s.rules.For(v.Key, tags)
+	rule := o.rules.For(v.Key, tags)
 	if v.DeleteMarker {
-		rule = s.rules.ForKey(v.Key)
+		rule = o.rules.ForKey(v.Key)
 	}
-	if rule == nil || v.DeleteMarker && !rule.Markers || rule.OnlyNew && !news && v.Modified.Before(s.remote.Created) {
+	if rule == nil || v.DeleteMarker && !rule.Markers || rule.OnlyNew && !news && v.Modified.Before(o.remote.Created) {
 		return nil
 	}
 	return rule

@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/rows/replication"
 )
 
 // Limits of S3, in bytes.
@@ -56,6 +57,8 @@ type Options struct {
 	Watch *watch.Hub
 	// Replication is asked only about buckets that have targets.
 	Replication ReplicationStatus
+	// Progress says how far a version is on its way to other stores; nil: no client is told.
+	Progress func(context.Context, *catalog.Bucket, *objects.Info) replication.Progress
 }
 
 // API implements httpd.Handler.

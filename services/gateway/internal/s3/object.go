@@ -132,7 +132,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	describeObject(resp, &info)
 	c.tellExpiry(resp, &info)
 	c.tellAttributes(resp, &info)
-	c.tellReplica(resp, &info)
+	c.tellReplica(resp, &info, headOnly)
 	if in.PartNumber > 0 && info.PartCount > 0 {
 		resp.Set(hdrPartCount, strconv.Itoa(info.PartCount))
 	}

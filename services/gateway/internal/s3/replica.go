@@ -171,10 +171,15 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 	return a.Store.DeleteReplica(c.ctx, c.location(), *r, marker)
 }
 
-// tellReplica adds what stores ask of a version before they replicate it.
-func (c *caller) tellReplica(resp *httpd.Response, info *objects.Info) {
+// tellReplica adds the replication status of a version, and the tags that stores ask for before
+// they replicate the version.
+func (c *call) tellReplica(resp *httpd.Response, info *objects.Info, headOnly bool) {
 	if info.Replica {
 		resp.Set(hdrReplicaStatus, "REPLICA")
+	} else if headOnly && c.api.Progress != nil { // which takes some reads, and so is not for GET
+		if status := c.api.Progress(c.ctx, c.bucket, info).String(); status != "" {
+			resp.Set(hdrReplicaStatus, status)
+		}
 	}
 	if len(info.Tags) > 0 && c.header(hdrTagDirective) == "ACCESS" && c.may("GetObjectTagging") {
 		tags := url.Values{}

@@ -17,11 +17,14 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
-	// deliverAfter is how long lines are gathered for a log object, and objectBytes how many bytes.
-	deliverAfter, objectBytes = time.Minute, 4 << 20
+	// objectBytes is how many bytes of lines are gathered for a log object at most.
+	objectBytes = 4 << 20
+	// putTimeout bounds one attempt to store the log objects that are due.
+	putTimeout = time.Minute
 	// maxWaiting bounds the bytes of all lines that are not stored yet.
 	maxWaiting = 32 << 20
 	// lastTimeout is how long the end of a process waits for log objects to be stored.
@@ -47,6 +50,8 @@ type destination struct {
 type logObject struct {
 	destination
 	sourceName string
+	// opened is when the first line came.
+	opened time.Time
 	// name is empty until the first attempt, so that a second attempt replaces the first.
 	name  string
 	lines []byte
@@ -101,7 +106,7 @@ func (b *bucketLogs) add(now time.Time, o *webapi.Outcome) {
 	}
 	l := b.open[to]
 	if l == nil {
-		l = &logObject{destination: to, sourceName: o.About.BucketName}
+		l = &logObject{destination: to, sourceName: o.About.BucketName, opened: time.Now()}
 		b.open[to] = l
 		wake(b.added)
 	}
@@ -126,12 +131,18 @@ func (b *bucketLogs) nameOf(l *logObject) string {
 	return fmt.Sprintf("%s%s-%X", name, at.Format("2006-01-02-15-04-05"), unique)
 }
 
-// deliver stores all lines, and reports whether some have to be tried again.
-func (b *bucketLogs) deliver(ctx context.Context, put Put) (again bool) {
+// deliver stores the log objects that are full or were opened until a time, and reports whether
+// some have to be tried again.
+func (b *bucketLogs) deliver(ctx context.Context, put Put, until time.Time) (again bool) {
 	b.mu.Lock()
-	all := slices.AppendSeq(b.closed, maps.Values(b.open))
+	all := b.closed
 	b.closed = nil
-	clear(b.open)
+	for to, l := range b.open {
+		if !l.opened.After(until) {
+			all = append(all, l)
+			delete(b.open, to)
+		}
+	}
 	b.mu.Unlock()
 	var putting errgroup.Group
 	putting.SetLimit(putsAtOnce)
@@ -172,28 +183,45 @@ func (b *bucketLogs) warnings() (all []string) {
 	return all[:min(len(all), putsAtOnce)]
 }
 
+// due returns a channel that says when the oldest open log object is due; nil if none is open.
+func (b *bucketLogs) due() <-chan time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.open) == 0 {
+		return nil
+	}
+	age := time.Duration(0)
+	for _, l := range b.open {
+		age = max(age, time.Since(l.opened))
+	}
+	const share = 10 // so many looks at most while a log object is open
+	return time.After(max(b.o.DeliverAfter-age, b.o.DeliverAfter/share))
+}
+
 func (b *bucketLogs) run(ctx context.Context, put Put) error {
-	for filled := b.filled; ctx.Err() == nil; {
-		select {
-		case <-b.added:
-		case <-ctx.Done():
+	for ctx.Err() == nil {
+		due, added := b.due(), b.added
+		if due != nil {
+			added = nil
 		}
 		select {
-		case <-time.After(deliverAfter):
-		case <-filled:
+		case <-added:
+			continue
+		case <-due:
+		case <-b.filled:
 		case <-ctx.Done():
 			continue
 		}
-		attempt, cancel := context.WithTimeout(ctx, deliverAfter)
-		if filled = b.filled; b.deliver(attempt, put) {
-			filled = nil // the store gets a whole pause
-			wake(b.added)
+		attempt, cancel := context.WithTimeout(ctx, putTimeout)
+		again := b.deliver(attempt, put, time.Now().Add(-b.o.DeliverAfter))
+		if cancel(); again { // the store gets a whole pause
+			patience.Doze(ctx, b.o.DeliverAfter, nil)
+			wake(b.filled)
 		}
-		cancel()
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTimeout)
 	defer cancel()
-	if b.deliver(last, put) {
+	if b.deliver(last, put, time.Now()) {
 		b.o.Log.WarnContext(ctx, "log objects could not be stored before the end")
 	}
 	return nil

@@ -46,8 +46,10 @@ type Options struct {
 	Audited Audited
 	// Targets take the audit log.
 	Targets []string
-	Now     func() time.Time
-	Log     *slog.Logger
+	// DeliverAfter is how long lines are gathered for a log object.
+	DeliverAfter time.Duration
+	Now          func() time.Time
+	Log          *slog.Logger
 }
 
 // Trail is that of one gateway. Safe for concurrent use.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
@@ -72,7 +73,7 @@ func TestLogObjectsWait(t *testing.T) {
 		return trail.buckets.deliver(t.Context(), func(_ context.Context, _ *setting.Logging, name string, _ []byte) error {
 			names = append(names, name)
 			return err
-		})
+		}, time.Now())
 	}
 	trail.Observe(o)
 	if !deliver(fault.New(fault.Indeterminate, "")) || deliver(nil) || deliver(nil) || len(names) != 2 || names[0] != names[1] || len(trail.Warnings()) != 0 ||
@@ -84,6 +85,34 @@ func TestLogObjectsWait(t *testing.T) {
 	if _, lost := trail.Lost(); again || lost != 1 || len(trail.Warnings()) != 1 || trail.buckets.waiting != 0 {
 		t.Errorf("%d lines lost, %v", lost, trail.Warnings())
 	}
+}
+
+// TestLogObjectsAreDue: each log object is gathered for the whole time, and one that was not stored
+// is tried again after as long.
+func TestLogObjectsAreDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		trail := New(Options{View: func() *control.View { return new(control.View) }, DeliverAfter: time.Minute, Log: slog.New(slog.DiscardHandler)})
+		began, attempts := time.Now(), make(chan string, 10)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go trail.buckets.run(ctx, func(_ context.Context, l *setting.Logging, _ string, _ []byte) error {
+			if attempts <- l.Bucket + " " + time.Since(began).String(); time.Since(began) == 80*time.Second {
+				return fault.New(fault.Unavailable, "")
+			}
+			return nil
+		})
+		for _, bucket := range []string{"first", "second"} {
+			o := download()
+			o.About.Bucket.Logging = &setting.Logging{Bucket: bucket}
+			trail.Observe(o)
+			time.Sleep(20 * time.Second)
+		}
+		for _, want := range []string{"first 1m0s", "second 1m20s", "second 2m20s"} {
+			if got := <-attempts; got != want {
+				t.Errorf("%s, want %s", got, want)
+			}
+		}
+	})
 }
 
 // BenchmarkObserve is what a request costs for usage alone.

@@ -1,0 +1,38 @@
+package replicator
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/replication"
+)
+
+// progressTimeout is how long a client waits to hear how far a version is.
+const progressTimeout = 2 * time.Second
+
+// Progress is how far a version is on its way to all targets that are to get it; Pending if that
+// cannot be found out. For a bucket without targets nothing is read.
+func (r *Replicator) Progress(ctx context.Context, b *catalog.Bucket, v *objects.Info) (worst replication.Progress) {
+	if len(b.Remotes) == 0 {
+		return replication.NotCopied
+	}
+	ctx, cancel := context.WithTimeout(metaapi.WithQuorum(ctx), progressTimeout)
+	defer cancel()
+	original := &replication.Original{Key: v.Key, Version: cmp.Or(v.VersionID, record.NullVersion), Modified: v.Modified, Latest: v.Latest}
+	for _, remote := range b.Remotes {
+		if o := (order{remote: remote, rules: b.RulesFor(remote.ID)}); o.ruleFor(v, false) == nil {
+			continue
+		}
+		p, err := replication.Route{Rows: r.o.Rows, Bucket: b.ID, Target: remote.ID}.Progress(ctx, original, remote.Round)
+		if err != nil {
+			r.o.Log.DebugContext(ctx, "the rows of a replication are out of reach", "bucket", b.ID, "target", remote.Name, "error", err)
+		}
+		worst = max(worst, p)
+	}
+	return worst
+}
