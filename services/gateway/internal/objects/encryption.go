@@ -70,7 +70,7 @@ func foretell(b Body, c cipher) Body {
 	if c.Key == nil {
 		return b
 	}
-	return &foretold{b, bufio.NewReader(b)}
+	return &foretold{b, bufio.NewReaderSize(b, 1)} // only Peek needs a buffer
 }
 
 func (b *foretold) Read(p []byte) (int, error) {
