@@ -88,6 +88,10 @@ func printMovedBucket(p *terminal.Page, b *migrate.Copied) {
 	if b.BySize > 0 {
 		p.Line(plural(b.BySize, "object"), " of ", b.Bucket, " could be compared with the original by size only")
 	}
+	if b.Decrypted > 0 {
+		p.Line(terminal.Warn("Copied without the encryption that the source had: "), plural(b.Decrypted, "object"), " of ", b.Bucket,
+			". Let the target encrypt: for Hangar, see hangar seal --help")
+	}
 }
 
 // few names the first of many.

@@ -106,6 +106,8 @@ func describe(h http.Header, v *miniodisks.Version) {
 	}
 	if v.OwnETag {
 		h.Set("X-Amz-Server-Side-Encryption", "aws:kms")
+	} else if v.Encrypted {
+		h.Set("X-Amz-Server-Side-Encryption", "AES256")
 	}
 }
 

@@ -44,6 +44,8 @@ type copying struct {
 	blind bool
 	// summed has the source tell a checksum, and the client compare it.
 	summed bool
+	// decrypted says that the original is encrypted, and the copy is not.
+	decrypted bool
 }
 
 // copy copies a version. bySize says that only its size could be compared with the original.
@@ -271,6 +273,7 @@ func (c *copying) whole(ctx context.Context) (etag string, bySize bool, err erro
 	if err != nil {
 		return "", false, because(ctx, err)
 	}
+	c.decrypted = in.ServerSideEncryption != "" && out.ServerSideEncryption == ""
 	if ownETag(string(out.ServerSideEncryption), "") {
 		c.blind = true
 		return aws.ToString(out.ETag), true, nil

@@ -79,7 +79,7 @@ func (c *copying) quick(ctx context.Context) (etag string, ok bool) {
 	}
 	ctx, done := context.WithTimeout(ctx, stalled)
 	defer done()
-	h, body, ok := c.fetch(ctx)
+	h, body, encrypted, ok := c.fetch(ctx)
 	if !ok {
 		return "", false
 	}
@@ -108,29 +108,30 @@ func (c *copying) quick(ctx context.Context) (etag string, ok bool) {
 	c.sent(len(body))
 	c.head = &s3.HeadObjectOutput{ETag: &c.etag}
 	c.blind = sealedBy(out.Header)
+	c.decrypted = encrypted && out.Header.Get(encryption) == ""
 	return out.Header.Get("ETag"), true
 }
 
 // fetch reads a small object, with the headers that its copy is to have.
-func (c *copying) fetch(ctx context.Context) (h http.Header, body []byte, ok bool) {
+func (c *copying) fetch(ctx context.Context) (h http.Header, body []byte, encrypted, ok bool) {
 	query := ""
 	if c.id != "" {
 		query = "?versionId=" + url.QueryEscape(c.id)
 	}
 	in, err := c.source.send(ctx, http.MethodGet, c.key, query, http.Header{}, nil)
 	if err != nil {
-		return nil, nil, false
+		return nil, nil, false, false
 	}
 	defer in.Body.Close()
 	if in.StatusCode != http.StatusOK || in.ContentLength != c.size || in.Header.Get("ETag") != c.etag {
-		return nil, nil, false
+		return nil, nil, false, false
 	}
 	if h, ok = c.kept(ctx, in.Header); !ok {
-		return nil, nil, false
+		return nil, nil, false, false
 	}
 	body = make([]byte, c.size)
 	_, err = io.ReadFull(in.Body, body)
-	return h, body, err == nil
+	return h, body, in.Header.Get(encryption) != "", err == nil
 }
 
 // kept are the headers of an object that come along, false if that is not all.
@@ -166,7 +167,10 @@ func (c *copying) kept(ctx context.Context, of http.Header) (h http.Header, ok b
 	return h, !sealedBy(of)
 }
 
+// encryption is the header that says how a store has encrypted an object.
+const encryption = "X-Amz-Server-Side-Encryption"
+
 // sealedBy is ownETag by the headers of an answer.
 func sealedBy(h http.Header) bool {
-	return ownETag(h.Get("X-Amz-Server-Side-Encryption"), h.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm"))
+	return ownETag(h.Get(encryption), h.Get(encryption+"-Customer-Algorithm"))
 }

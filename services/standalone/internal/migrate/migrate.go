@@ -65,7 +65,9 @@ type Copied struct {
 	Deleted int64 `json:"deleted"`
 	// BySize were compared by their size only: the source knows no MD5 of them.
 	BySize int64 `json:"comparedBySize"`
-	Failed int64 `json:"failed"`
+	// Decrypted were encrypted in the source, and their copies are not.
+	Decrypted int64 `json:"decrypted,omitempty"`
+	Failed    int64 `json:"failed"`
 	// Failures, Changed and Extras name the first of each.
 	Failures []Failure `json:"failures,omitempty"`
 	Changed  []string  `json:"changed,omitempty"`
@@ -438,7 +440,11 @@ func (m *migration) compare(ctx context.Context, old, have history) difference {
 func (m *migration) one(ctx context.Context, key string, v version, over *version) (done, lost bool) {
 	bySize, err := again(ctx, func() (bool, error) {
 		c := &copying{migration: m, key: key, version: v, over: over}
-		return c.copy(ctx)
+		bySize, err := c.copy(ctx)
+		if err == nil && c.decrypted {
+			m.note(func(c *Copied) { c.Decrypted++ })
+		}
+		return bySize, err
 	})
 	switch {
 	case errors.Is(err, errGone):

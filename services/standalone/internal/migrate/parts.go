@@ -99,6 +99,7 @@ func (c *copying) inParts(ctx context.Context) (etag string, err error) {
 		return "", err
 	}
 	c.blind = c.blind || ownETag(string(out.ServerSideEncryption), "")
+	c.decrypted = c.head.ServerSideEncryption != "" && out.ServerSideEncryption == ""
 	return aws.ToString(out.ETag), nil
 }
 

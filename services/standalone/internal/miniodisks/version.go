@@ -13,12 +13,13 @@ import (
 
 // Version is a state of an object.
 type Version struct {
-	ID       string // "null" where the bucket kept no versions
-	Modified time.Time
-	Marker   bool  // it was deleted
-	Size     int64 // as it was sent
-	ETag     string
-	OwnETag  bool // it does not follow from the content
+	ID        string // "null" where the bucket kept no versions
+	Modified  time.Time
+	Marker    bool  // it was deleted
+	Size      int64 // as it was sent
+	ETag      string
+	OwnETag   bool // it does not follow from the content
+	Encrypted bool // on the drives
 	// Parts are the sizes of its parts as they were sent, of what was uploaded at once only one.
 	Parts []int64
 	// Meta has what clients may know by the names of headers, in lower case.
@@ -212,6 +213,7 @@ func (v *Version) describe(keys *Keys) {
 		v.Lost = err
 	}
 	_, v.OwnETag = v.system[sealKMS]
+	v.Encrypted = v.sealed()
 	for _, part := range v.Parts {
 		v.Size += part
 	}
