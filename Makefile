@@ -252,12 +252,13 @@ compose-images: build
 	@cp $(COMPOSE_DIR)/Dockerfile $(IMAGES)/
 	@$(COMPOSE_DIR)/balancer.sh $(IMAGES)/haproxy
 
-compose-test: compose-images clients ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; compose files of MinIO; Testcontainers
+compose-test: compose-images clients ## the cluster of containers with a zone lost, gateways added and restarted, NATS emptied; containers that join; compose files of MinIO; Testcontainers
 	@GO=$(GO) VERSION=test OUT=$(BIN)/test-images deploy/images/build.sh $(DOCKER_ARCH)
 	@docker load -q -i $(BIN)/test-images/hangar-minio-image-test-$(DOCKER_ARCH).tar
+	@docker load -q -i $(BIN)/test-images/hangar-image-test-$(DOCKER_ARCH).tar
 	@GO=$(GO) tests/clients/mc/install.sh all
 	$(SAY) "Containers"
-	@cd tests && HANGAR_IMAGES_TAG=test $(GO) test -tags compose -timeout 30m -count=1 -v -run 'TestDeployment|TestMinIOFiles|TestTestcontainers' ./compose | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
+	@cd tests && HANGAR_IMAGES_TAG=test $(GO) test -tags compose -timeout 30m -count=1 -v -run 'TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers' ./compose | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
 
 COMPOSE_V2 := $(CURDIR)/.tools/docker/cli-plugins/docker-compose
 $(COMPOSE_V2): tests/dockercompose/go.mod

@@ -177,7 +177,10 @@ services:
     networks: [inside, outside]
     volumes: ["./haproxy.cfg:/etc/haproxy/haproxy.cfg:ro", "${HANGAR_SECRETS:-./secrets}/balancer:/etc/hangar:ro"]
     healthcheck: {<<: *health, test: [CMD, /gateway, health, "http://127.0.0.1:3905/health"]}
-    ports: ["${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}:3900", "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}:3904"]
+    ports:
+      - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}:3900"
+      - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}:3904"
+      - "${HANGAR_JOIN_BIND:-127.0.0.1}:${HANGAR_JOIN_PORT:-3901}:3901"
 
   # `make restore-control` runs it once, with the others stopped.
   restore:

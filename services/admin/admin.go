@@ -103,7 +103,8 @@ type Deps struct {
 	Health *telemetry.Health
 	// Warn takes what operators are to be warned of; nil: they are not.
 	Warn func(name string, warnings func() []string)
-	// Machines are those of a cluster of several hangar server; nil: there is no such thing.
+	// Machines are those of a cluster of several hangar server; nil: the machines that have joined
+	// through NATS servers.
 	Machines Machines
 	// Log defaults to slog.Default.
 	Log *slog.Logger
@@ -170,6 +171,9 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	})
 	if err := s.knowTargets(); err != nil {
 		return nil, err
+	}
+	if deps.Machines == nil {
+		deps.Machines = doors{s.fleet}
 	}
 	s.ops = ops.New(ops.Options{
 		Notify: s.notify,
@@ -264,6 +268,9 @@ func (s *Service) Run(ctx context.Context) error {
 			return errors.Join(err, ln.Close())
 		}
 		g.Defer("requests of gateways", func(context.Context) error { stop(); return nil })
+		if err := s.takeProposals(g); err != nil {
+			return errors.Join(err, ln.Close())
+		}
 		g.Go("Admin API", func(ctx context.Context) error { return s.http.Serve(ctx, ln) })
 		s.addr = ln.Addr()
 		close(s.ready)

@@ -57,7 +57,7 @@ type fellows struct {
 
 func (f *fellows) Invite(context.Context, []string) (string, error) { return "line", nil }
 
-func (f *fellows) List() []admin.Machine { return slices.Clone(f.all) }
+func (f *fellows) List(context.Context) ([]admin.Machine, error) { return slices.Clone(f.all), nil }
 
 func (f *fellows) Remove(_ context.Context, id string, _ bool) ([]string, error) {
 	for i := range f.all {

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/services/standalone/internal/dev"
+	"hangar.example/hangar.git/services/standalone/internal/door"
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -91,6 +93,9 @@ type brokerConfig struct {
 	Secret  string   `env:"HANGAR_NATS_CLUSTER_SECRET" file:"true" desc:"Secret that the NATS servers show each other"`
 	PeersCA string   `env:"HANGAR_NATS_CLUSTER_CA" desc:"File with certificates: turns on TLS between the NATS servers, which must present HANGAR_NATS_CERT signed by these"`
 
+	DoorAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Address at which machines connect that hangar join adds; empty: port 3901, or another one if that is taken. Nothing listens there before the first hangar invite. off: no machine joins through this server"`
+	DoorAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Where those machines find that address if a router translates it or it has a name: host:port, comma separated"`
+
 	Telemetry telemetry.Config
 }
 
@@ -153,24 +158,21 @@ func (c commands) MetaRestoreEmpty(node, to string) error {
 
 // tellOf lets admin processes know how a NATS server fares, and all processes when it is
 // connected to another one again.
-func tellOf(g *lifecycle.Group, s *natsd.Server, dir, version string) error {
+func tellOf(g *lifecycle.Group, s *natsd.Server, d *door.Door, self nodeapi.Node) error {
 	nc, err := s.Connect()
 	if err != nil {
 		return err
 	}
 	g.Defer("connection of the NATS server to itself", func(context.Context) error { nc.Close(); return nil })
-	self := process.Describe(nodeapi.ServiceNATS, version, "", object.NodeID{})
-	if self.Dir, err = filepath.Abs(dir); err != nil {
-		return err
-	}
 	g.Go("connections between NATS servers", func(ctx context.Context) error {
 		return s.Rejoin(ctx, func() {
+			d.Stir()
 			if err := control.Stir(nc); err != nil {
 				slog.WarnContext(ctx, "processes may see the last change of the control state late", "error", err)
 			}
 		})
 	})
-	_, err = nodeapi.RegisterNATS(nc, self, s.Trouble)
+	_, err = nodeapi.RegisterNATS(nc, self, func() nodeapi.Status { return nodeapi.Status{Failing: s.Trouble(), Door: d.Status()} })
 	return err
 }
 
@@ -196,7 +198,18 @@ func (c commands) NATS(ctx context.Context, dir, listen string) error {
 		g.Defer("NATS", func(context.Context) error { s.Shutdown(); return nil })
 		s.Register(t.Registry)
 		t.Health.Register("ready", s.Healthy)
-		if err := tellOf(g, s, dir, c.version); err != nil {
+		self := process.Describe(nodeapi.ServiceNATS, c.version, "", object.NewNodeID())
+		if self.Dir, err = filepath.Abs(dir); err != nil {
+			return err
+		}
+		d, err := door.Start(g, s, self.ID, machines.Options{
+			Dir: filepath.Join(dir, "door"), Listen: cfg.DoorAddr, Announce: cfg.DoorAnnounce, Name: cmp.Or(cfg.Name, self.Hostname), Log: t.Logger,
+		})
+		if err != nil {
+			return err
+		}
+		t.Health.Warn("door", d.Warnings)
+		if err := tellOf(g, s, d, self); err != nil {
 			return err
 		}
 		fmt.Fprintf(os.Stdout, "NATS serves on %s\n", s.ClientURL())

@@ -21,7 +21,7 @@ func (f fellows) Invite(ctx context.Context, addrs []string) (string, error) {
 }
 
 // List implements admin.Machines.
-func (f fellows) List() (all []admin.Machine) {
+func (f fellows) List(context.Context) (all []admin.Machine, _ error) {
 	seat := f.keeper.seat()
 	for _, m := range f.net.Ever() {
 		x := admin.Machine{
@@ -35,7 +35,7 @@ func (f fellows) List() (all []admin.Machine) {
 		}
 		all = append(all, x)
 	}
-	return all
+	return all, nil
 }
 
 // Remove implements admin.Machines.

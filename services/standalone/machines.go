@@ -46,7 +46,7 @@ func (c *Config) join(ctx context.Context) error {
 	}
 	tell := func(what string) { fmt.Fprintln(c.Out, what) }
 	return machines.Join(ctx, c.machine(), c.Invited.Request, tell, func(a machines.Access) error {
-		return datadir.WriteAccess(c.Dir, datadir.Access{AccessKey: a.AccessKey, Bucket: a.Bucket, Loopback: true})
+		return datadir.WriteAccess(c.Dir, datadir.Access{AccessKey: a.AccessKey, Bucket: a.Bucket, Loopback: true, Guest: a.Guest})
 	})
 }
 
@@ -215,10 +215,8 @@ func (s *server) invite(ctx context.Context, addrs []string) (string, error) {
 	if s.c.NATSToken != "" {
 		return "", fault.New(fault.Precondition, "a server with HANGAR_NATS_TOKEN cannot invite: start it without HANGAR_NATS_LISTEN and HANGAR_NATS_TOKEN")
 	}
-	for _, a := range addrs {
-		if host, _, err := net.SplitHostPort(a); err != nil || host == "" {
-			return "", fault.New(fault.Invalid, "%q is no address: want a name or an address with a port, such as home.example.org:%d", a, machines.Port)
-		}
+	if err := machines.CheckAddrs(addrs); err != nil {
+		return "", fault.New(fault.Invalid, "%v", err)
 	}
 	cluster := s.mirror.View().Cluster.ID
 	if cluster == "" {

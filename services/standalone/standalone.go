@@ -104,6 +104,9 @@ func Run(ctx context.Context, c Config) (ended error) {
 			return err
 		}
 	}
+	if machines.IsGuest(c.Dir) {
+		return lifecycle.Run(ctx, func(g *lifecycle.Group) error { return c.startGuest(g, notice) })
+	}
 	access, err := c.recall()
 	if err != nil {
 		return err
@@ -233,11 +236,19 @@ type server struct {
 	buffers *blockcodec.Buffers
 }
 
-func (c *Config) start(g *lifecycle.Group, before datadir.Access, notice string) error {
-	ctx := g.Context()
+func (c *Config) telemetry() (telemetry.Config, error) {
 	tc := telemetry.Config{LogFormat: c.LogFormat, OpsAddr: c.OpsAddr, Pprof: c.Pprof}
 	if err := tc.LogLevel.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return fmt.Errorf("HANGAR_LOG_LEVEL: %q is none of DEBUG, INFO, WARN, ERROR", c.LogLevel)
+		return tc, fmt.Errorf("HANGAR_LOG_LEVEL: %q is none of DEBUG, INFO, WARN, ERROR", c.LogLevel)
+	}
+	return tc, nil
+}
+
+func (c *Config) start(g *lifecycle.Group, before datadir.Access, notice string) error {
+	ctx := g.Context()
+	tc, err := c.telemetry()
+	if err != nil {
+		return err
 	}
 	t, err := process.Observe(g, tc, "hangar", c.Version)
 	if err != nil {

@@ -18,6 +18,9 @@ import (
 // takeOver has a machine that does not run keep the control state alone, as a copy has it, because
 // the machines that kept it are lost. These are locked out.
 func takeOver(ctx context.Context, dir, file string, force bool) error {
+	if machines.IsGuest(dir) {
+		return fmt.Errorf("%s has joined a cluster of separate processes, whose NATS servers keep buckets, keys and layout: restore them there, with --nats", dir)
+	}
 	if !force {
 		return fmt.Errorf("buckets, keys and layout are kept on %s. If that is lost for good, say --force --yes: it is locked out then, and this machine goes on with its copy", strings.Join(machines.Keepers(dir), ", "))
 	}

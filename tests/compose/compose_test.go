@@ -69,7 +69,7 @@ func start(t *testing.T, environ ...string) *deployment {
 	s3Port, k2vPort, adminPort := freePort(t), freePort(t), freePort(t)
 	d.environ = append(os.Environ(), "COMPOSE_PROJECT_NAME=hangar-test", "HANGAR_TAG=test", "HANGAR_SECRETS="+d.secrets,
 		"HANGAR_UID=65532", "HANGAR_LOG_LEVEL=DEBUG", "HANGAR_S3_PORT="+s3Port, "HANGAR_K2V_PORT="+k2vPort, "HANGAR_ADMIN_PORT="+adminPort,
-		"HANGAR_ADMIN2_PORT="+freePort(t))
+		"HANGAR_ADMIN2_PORT="+freePort(t), "HANGAR_JOIN_PORT="+freePort(t))
 	d.environ = append(d.environ, environ...)
 	owner := "65532"
 	if os.Getuid() != 0 {

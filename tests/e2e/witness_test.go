@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -91,11 +92,25 @@ func twoHomes(ctx context.Context, t *testing.T, net *netns.Network) (a, b, w *h
 	all.add(ctx, a, "old photo", 3<<20)
 	all.add(ctx, a, "old note", 10_000)
 	b.start(nil, b.join(a)...)
+	w.disk("8g")
 	w.start(eager, append(w.join(a), "--witness")...)
 	a.says(ctx, "buckets, keys and layout", 3, "machine", "list")
 	a.says(ctx, "2 and a witness (3 of metadata) instead of 1", 1, "layout", "preview")
 	a.must("layout", "apply", "--yes", "--wait")
 	return a, b, w, all
+}
+
+// disk gives a machine a disk of its own, or another size to the disk that it has.
+func (h *home) disk(size string) {
+	h.t.Helper()
+	var flags uintptr = syscall.MS_REMOUNT
+	if os.Mkdir(h.dir, 0o700) == nil {
+		flags = 0
+		h.t.Cleanup(func() { _ = syscall.Unmount(h.dir, syscall.MNT_DETACH) })
+	}
+	if err := syscall.Mount("tmpfs", h.dir, "tmpfs", flags, "size="+size); err != nil {
+		h.t.Fatal(err)
+	}
 }
 
 // eager has a witness look often for blocks that it can give up.
@@ -110,6 +125,14 @@ func TestTwoHomesAndAWitness(t *testing.T) {
 	w.holds(ctx, 0, 0)
 	all.add(ctx, a, "note", 10_000)
 	b.holds(ctx, 3<<20+10_000, 4<<20) // not in its row, which the witness would keep
+
+	const filling = "the witness in zone w has"
+	a.says(ctx, filling, 0, "status")
+	w.disk("1300m") // the reserve, and less than a quarter
+	a.says(ctx, filling, 1, "status")
+	b.says(ctx, filling, 1, "health")
+	w.disk("8g")
+	a.says(ctx, filling, 0, "status")
 
 	net.Cut(b.Name(), netns.Everyone)
 	all.add(ctx, a, "while b is away", 2<<20)

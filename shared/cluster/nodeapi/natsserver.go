@@ -6,8 +6,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
-
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // ServiceNATS is the Service of a NATS server among the nodes that List returns. It
@@ -19,9 +17,9 @@ const ServiceNATS = "nats"
 const natsServerName = "nats-server-of-hangar"
 
 // RegisterNATS makes a NATS server visible to List, until stop is called or the connection
-// closes. failing says what is wrong with the server, empty for nothing; it must not wait.
-func RegisterNATS(nc *nats.Conn, self Node, failing func() string) (stop func() error, err error) {
-	self.ID, self.Service = object.NewNodeID(), ServiceNATS
+// closes. status says how the server fares; it must not wait.
+func RegisterNATS(nc *nats.Conn, self Node, status func() Status) (stop func() error, err error) {
+	self.Service = ServiceNATS
 	info, err := json.Marshal(self)
 	if err != nil {
 		return nil, fmt.Errorf("describing this server: %w", err)
@@ -29,7 +27,7 @@ func RegisterNATS(nc *nats.Conn, self Node, failing func() string) (stop func() 
 	s, err := micro.AddService(nc, micro.Config{
 		Name: natsServerName, Version: semantic(self.Version), Description: "NATS server on " + self.Hostname,
 		Metadata:     map[string]string{infoKey: string(info)},
-		StatsHandler: func(*micro.Endpoint) any { return Status{Failing: failing()} },
+		StatsHandler: func(*micro.Endpoint) any { return status() },
 	})
 	if err != nil {
 		return nil, fmt.Errorf("registering this server: %w", err)

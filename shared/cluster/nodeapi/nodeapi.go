@@ -100,6 +100,8 @@ type Status struct {
 	Traffic *Traffic `json:"traffic,omitempty"`
 	// Sealing is how far a gateway has sealed what was stored in plain; nil: it never began.
 	Sealing *Sealing `json:"sealing,omitempty"`
+	// Door is set by a NATS server through which machines can join.
+	Door *DoorStatus `json:"door,omitempty"`
 }
 
 // Traffic counts requests that have ended.

@@ -32,6 +32,7 @@ type logins struct {
 	path string
 	log  *slog.Logger
 	now  func() time.Time
+	self self
 
 	mu        sync.Mutex
 	nats      *server.Server         // guarded by mu; nil until the server is made
@@ -78,7 +79,7 @@ func (l *logins) Check(c server.ClientAuthentication) bool {
 	if !known || nats == nil {
 		return false
 	}
-	if !opens(user.Password, given.Password) {
+	if !l.vouched(c) && !opens(user.Password, given.Password) {
 		until := l.lent(earlier, given.Password)
 		if until.IsZero() {
 			return false
@@ -94,6 +95,12 @@ func (l *logins) Check(c server.ClientAuthentication) bool {
 	}
 	c.RegisterUser(&user)
 	return true
+}
+
+// vouched reports whether Server.Proxy has logged a client in.
+func (l *logins) vouched(c server.ClientAuthentication) bool {
+	from, given := c.RemoteAddress(), c.GetOpts()
+	return l.self.password != "" && from != nil && from.Network() == inProcess && opens(l.self.vouch(given.Username), given.Password)
 }
 
 // lent is until when an earlier password holds; zero if it does not.

@@ -317,7 +317,9 @@ func (o Options) users(opts *server.Options) error {
 		opts.Users = append(opts.Users, o.self.user(opts.Accounts, o.Account))
 	}
 	if len(file.Nkeys) == 0 { // logins knows passwords only
-		opts.CustomClientAuthentication = newLogins(o.UsersFile, opts.Users, cmp.Or(o.Logger, slog.Default()))
+		l := newLogins(o.UsersFile, opts.Users, cmp.Or(o.Logger, slog.Default()))
+		l.self = o.self
+		opts.CustomClientAuthentication = l
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func TestTellsOfItself(t *testing.T) {
 			if trouble := s.Trouble(); trouble != "" {
 				t.Errorf("a sound server says: %s", trouble)
 			}
-			if _, err := nodeapi.RegisterNATS(nc, nodeapi.Node{Hostname: "box"}, func() string { return "full" }); err != nil {
+			if _, err := nodeapi.RegisterNATS(nc, nodeapi.Node{Hostname: "box"}, func() nodeapi.Status { return nodeapi.Status{Failing: "full"} }); err != nil {
 				t.Fatal(err)
 			}
 			ask, err := s.Connect()

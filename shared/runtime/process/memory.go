@@ -10,6 +10,7 @@ import (
 	"runtime/metrics"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,16 +21,21 @@ const (
 	looksAtMemory = 10 * time.Second
 )
 
+// limited says that a call of LimitMemory is in force.
+var limited atomic.Bool
+
 // LimitMemory tells the Go runtime until ctx ends what to stay below, unless GOMEMLIMIT
 // does: most, or less where there is little, or more where much is in use for long. It is
-// a soft limit: it makes the collector work harder, and refuses nothing.
+// a soft limit: it makes the collector work harder, and refuses nothing. Of several calls in
+// one process, the first counts.
 func LimitMemory(ctx context.Context, most int64) {
-	if os.Getenv("GOMEMLIMIT") != "" {
+	if os.Getenv("GOMEMLIMIT") != "" || !limited.CompareAndSwap(false, true) {
 		return
 	}
 	there := memory(os.DirFS("/"))
 	debug.SetMemoryLimit(memoryLimit(there, most, 0))
 	go func() {
+		defer limited.Store(false)
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 		tick := time.NewTicker(looksAtMemory)
 		defer tick.Stop()

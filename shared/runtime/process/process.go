@@ -31,6 +31,8 @@ type Config struct {
 	NATS      NATS
 	Telemetry telemetry.Config
 	Zone      string `env:"HANGAR_ZONE" desc:"Zone of this node. It is proposed for the layout, and nodes of the same zone are asked first"`
+	// Ready, unless nil, is called whenever the service has begun to serve.
+	Ready func(nodeapi.Node) `env:"-"`
 }
 
 // NATS says how to reach the message broker.
@@ -45,15 +47,22 @@ type NATS struct {
 	Inbox    string `env:"HANGAR_NATS_INBOX" desc:"Prefix of the subjects for answers to this process, if its NATS user may listen on no others"`
 	// Setting is the variable that Password is from; empty: its own.
 	Setting string `env:"-"`
+	// Adapt, unless nil, changes the options of each connection. It is for a program that runs
+	// several services and has its own way to NATS.
+	Adapt func(*rpc.Options) `env:"-"`
 }
 
 // Options are those of a connection to the broker.
 func (n NATS) Options() rpc.Options {
-	return rpc.Options{
+	o := rpc.Options{
 		URL: n.URL, User: n.User, Password: n.Password, Token: n.Token,
 		Fresh: func() string { return config.Fresh(cmp.Or(n.Setting, "HANGAR_NATS_PASSWORD"), n.Password) },
 		TLSCA: n.CA, TLSCert: n.Cert, TLSKey: n.Key, InboxPrefix: n.Inbox,
 	}
+	if n.Adapt != nil {
+		n.Adapt(&o)
+	}
+	return o
 }
 
 // ControlCopy is the file in a data directory that holds a copy of the control
@@ -74,7 +83,8 @@ type Process struct {
 
 	metrics  *Metrics
 	id       Identity
-	appeared func() error // ends that it is said to start; nil once it serves
+	ready    func(nodeapi.Node) // may be nil
+	appeared func() error       // ends that it is said to start; nil once it serves
 }
 
 // Identity is who the process is.
@@ -146,7 +156,7 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	}
 	WarnOfDates(t.Health, now, id.DataDir)
 	metrics := NewMetrics(t.Registry)
-	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id}
+	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready}
 	conn, err := p.Connect(g, c.NATS)
 	if err != nil {
 		return nil, err
@@ -275,6 +285,9 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	}
 	g.Go("feature level", func(ctx context.Context) error { return FollowLevel(ctx, p.Mirror) })
 	p.Telemetry.Health.Register("ready", func(context.Context) error { return nil })
+	if p.ready != nil {
+		p.ready(id.Node)
+	}
 	return nil
 }
 

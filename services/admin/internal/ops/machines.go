@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// Machine is a hangar server among several that are one cluster.
+// Machine is a hangar server among several that are one cluster, or has joined separate processes.
 type Machine struct {
 	ID, Name, Zone string
 	Addrs          []string
@@ -34,15 +34,12 @@ type Machines interface {
 	// addresses.
 	Invite(ctx context.Context, addrs []string) (line string, err error)
 	// List returns all, also those that were removed.
-	List() []Machine
+	List(ctx context.Context) ([]Machine, error)
 	// Remove locks a machine out for good, and returns the names of those that have not heard
 	// of that yet. Unless it is lost, all that it keeps for others is with them then.
 	// Errors: Conflict, it cannot be missed.
 	Remove(ctx context.Context, id string, lost bool) (unheard []string, err error)
 }
-
-// errNoMachines is for what only a hangar server has.
-var errNoMachines = fault.New(fault.NotImplemented, "machines join only what hangar server runs: separate processes find each other by NATS")
 
 // Held is what of the stored data a machine has.
 type Held struct {
@@ -64,21 +61,19 @@ type MachineUse struct {
 
 // Invite makes an invitation for another machine.
 func (o *Ops) Invite(ctx context.Context, addrs []string) (line string, err error) {
-	if o.machines == nil {
-		return "", errNoMachines
-	}
 	return o.machines.Invite(ctx, addrs)
 }
 
 // Machines lists the machines of the cluster, by name, or the one that a word means: its name, its
 // zone, or the beginning of its id. Errors: NotFound; Invalid, several are meant.
 func (o *Ops) Machines(ctx context.Context, word string) ([]MachineUse, error) {
-	if o.machines == nil {
-		return nil, errNoMachines
-	}
 	o.fleet.Look(ctx)
+	listed, err := o.machines.List(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var all, removed []MachineUse
-	for _, m := range o.machines.List() {
+	for _, m := range listed {
 		if m.Removed {
 			removed = append(removed, o.use(m))
 		} else {

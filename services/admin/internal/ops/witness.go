@@ -123,16 +123,17 @@ func (o *Ops) skipRemoved(ctx context.Context) {
 	if o.machines == nil {
 		return
 	}
+	all, err := o.machines.List(ctx)
 	var lost []object.NodeID
-	for _, m := range o.machines.List() {
+	for _, m := range all {
 		if m.Removed {
 			lost = append(lost, m.Nodes...)
 		}
 	}
-	if len(lost) == 0 {
-		return
+	if len(lost) > 0 {
+		err = o.skipLost(ctx, lost)
 	}
-	if err := o.skipLost(ctx, lost); err != nil {
+	if err != nil {
 		o.log.WarnContext(ctx, "the change of the layout may wait for a machine that was removed", "error", err)
 	}
 }

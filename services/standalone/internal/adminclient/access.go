@@ -60,6 +60,8 @@ func Find(g Given, environ []string) (Access, error) {
 			return a, fmt.Errorf("%s is no data directory of a server that has run here: it holds no %s", dir, datadir.AccessFile)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return a, err
+		case kept.Guest && a.Endpoint == "":
+			return a, errors.New("this machine has joined a cluster of separate processes and has no Admin API: type the command where hangar invite was typed, or give --endpoint and --token")
 		}
 		if a.Endpoint == "" {
 			a.Endpoint = kept.AdminEndpoint

@@ -90,7 +90,8 @@ func Users() []User {
 			{[]string{"hangar.blocks.all.release"}, "hint that a restore has replaced a version"},
 			{[]string{"hangar.control.all.barrier"}, "wait until all have seen a change"},
 			{[]string{"$SRV.STATS"}, "see who is there"},
-			{answers("gateway", "admin"), "answer gateways and other admin processes"},
+			{of("nats.n", "invite", "guests", "lock-out"), "invite, list and remove machines"},
+			{answers("gateway", "admin", "nats"), "answer gateways, other admin processes and NATS servers"},
 		}, Subscribe: []Rule{{serves("admin", "n", "any"), "serve gateways and other admin processes"}}},
 	}
 	for i := range users {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -104,6 +105,10 @@ func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) err
 			return fmt.Errorf("this machine has joined, but %s did not start its service: %w: %s", words[0], err, out)
 		}
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "This machine belongs to the cluster now, and its service is starting. It stores nothing until its part is applied:\n  sudo hangar --data %s layout apply\n", packageDir)
+	apply := "sudo hangar --data " + packageDir + " layout apply"
+	if a, err := datadir.ReadAccess(packageDir); err == nil && a.Guest {
+		apply = "hangar layout apply    # where hangar invite was typed"
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "This machine belongs to the cluster now, and its service is starting. It stores nothing until its part is applied:\n  %s\n", apply)
 	return nil
 }

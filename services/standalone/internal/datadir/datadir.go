@@ -35,6 +35,8 @@ type Access struct {
 	// Owners are the ids of keys that were made for an owner of the store, with spaces between
 	// them, the present one included: see admin.Owner.
 	Owners string `json:"owners,omitempty"`
+	// Guest says that the machine has joined a cluster of separate processes, and has no Admin API.
+	Guest bool `json:"guest,omitempty"`
 }
 
 // ReadAccess reads what WriteAccess wrote. The error is os.ErrNotExist (to

@@ -107,12 +107,13 @@ func (n *Network) through(ctx context.Context, to ID) *tls.Conn {
 // direct connects to one of a machine's addresses.
 func (n *Network) direct(ctx context.Context, to ID) (*tls.Conn, error) {
 	n.mu.Lock()
-	m, last := n.state.member(to), n.good[to]
+	s, last := n.state, n.good[to]
 	n.mu.Unlock()
+	m := s.member(to)
 	if m == nil {
 		return nil, errNoMember
 	}
-	addrs := together(m.Addrs, n.o.Peers)
+	addrs := together(s.addrsOf(m), n.o.Peers)
 	if i := slices.Index(addrs, last); i > 0 {
 		addrs[0], addrs[i] = addrs[i], addrs[0]
 	}

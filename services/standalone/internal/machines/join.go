@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,8 +45,13 @@ func Join(ctx context.Context, o Options, r Request, tell func(string), keep fun
 	if s != nil && s.removed() {
 		return fmt.Errorf("%s is that of a machine that was removed from its cluster: choose an empty folder", o.Dir)
 	}
+	a := application{Secret: l.Secret, Name: o.Name, Zone: r.Zone, Services: r.Part.running()}
 	if s != nil && s.Cluster != "" {
-		return s.rejoin(o.Dir, l.By, r.Part)
+		if !s.hasDoors() || s.find(l.By) != nil {
+			return s.rejoin(o.Dir, l.By, r.Part)
+		}
+		// The doors may have lost their data, and with it the list of guests.
+		a.Cluster, a.Services = s.Cluster, s.Part.running()
 	}
 	if s == nil {
 		// Kept before anybody hears of it: should the answer be lost, the same machine asks
@@ -61,16 +67,25 @@ func Join(ctx context.Context, o Options, r Request, tell func(string), keep fun
 	if n.self, n.tls, err = certify(s.Key); err != nil {
 		return err
 	}
-	w, err := n.apply(ctx, l, application{Secret: l.Secret, Name: o.Name, Zone: r.Zone}, tell)
+	if before := s.find(n.self); before != nil {
+		a.Zone = before.Zone
+	}
+	w, err := n.apply(ctx, l, a, tell)
 	if err != nil {
 		return err
 	}
+	w.Access.Guest = slices.ContainsFunc(w.Machines, func(m Machine) bool { return m.Door })
 	if err := keep(w.Access); err != nil {
 		return err
 	}
 	return n.change(func(s *state) error {
 		s.Cluster, s.Control, s.Machines = w.Cluster, w.Control, w.Machines
-		s.Part, s.Unproposed = r.Part, true
+		if a.Cluster == "" {
+			s.Part, s.Unproposed = r.Part, true
+		}
+		if m := s.find(n.self); m.Guest() { // an earlier try may have asked for other services
+			s.Part.Services = m.Services
+		}
 		return nil
 	})
 }
@@ -83,7 +98,7 @@ func (s *state) rejoin(dir string, by ID, p Part) error {
 		return fmt.Errorf("%s belongs to another cluster than the one that invites: choose another folder", dir)
 	case p.same(s.Part) || len(p.Services) == 0 && !p.Witness:
 		return nil
-	case !s.Unproposed:
+	case !s.Unproposed || s.hasDoors():
 		return fmt.Errorf("%s has joined with other --services or --witness already: change its roles with hangar layout assign, or take the machine out and join with an empty folder", dir)
 	}
 	s.Part = p

@@ -109,7 +109,7 @@ func (n *Network) follow(ctx context.Context, id ID, c *tls.Conn) {
 			continue // until tell has said so there, and closes the connection
 		}
 		if len(w.Machines) > 0 {
-			if err := n.learn(w.Machines, w.Control); err != nil {
+			if err := n.learn(id, w); err != nil {
 				n.o.Log.WarnContext(ctx, "what another machine says of the cluster is not noted", "error", err)
 			}
 		}
@@ -149,9 +149,14 @@ func (n *Network) tell(l *link, to ID) {
 
 var errKnown = errors.New("known")
 
-func (n *Network) learn(all []Machine, control Seat) error {
+func (n *Network) learn(from ID, w news) error {
+	return n.note(func(s *state) bool { return s.believe(from, w) })
+}
+
+// note is change for news: nothing is written if do reports none.
+func (n *Network) note(do func(*state) (news bool)) error {
 	err := n.change(func(s *state) error {
-		if !s.learn(all, control) {
+		if !do(s) {
 			return errKnown
 		}
 		return nil

@@ -24,6 +24,8 @@ const Port = 3901
 type Access struct {
 	AccessKey string `json:"accessKey,omitempty"`
 	Bucket    string `json:"bucket,omitempty"`
+	// Guest says that the cluster is one of separate processes. Join sets it.
+	Guest bool `json:"-"`
 }
 
 // Options of a Network.
@@ -41,6 +43,8 @@ type Options struct {
 	Now func() time.Time
 	// Name is that of this machine, for people.
 	Name string
+	// Door makes the machine a NATS server of a cluster of separate processes: see door.go.
+	Door bool
 	// Access is for machines that join; nil: nothing.
 	Access func() Access
 	Log    *slog.Logger
@@ -228,6 +232,9 @@ func (n *Network) Found(ctx context.Context, cluster, zone string) error {
 	}
 	s := n.first.copy()
 	s.Cluster, s.Control, s.Machines = cluster, Seat{Edition: 1, On: []ID{n.self}}, []Machine{{ID: n.self, Name: n.o.Name, Zone: zone, Edition: 1}}
+	if n.o.Door { // the NATS servers know where the control state is
+		s.Control, s.Machines[0].Door = Seat{}, true
+	}
 	if err := n.listen(ctx); err != nil {
 		return err
 	}
@@ -253,7 +260,9 @@ func (n *Network) Begin(ctx context.Context) error {
 	if n.state == nil {
 		return nil
 	}
-	if err := n.listen(ctx); err != nil {
+	if n.state.find(n.self).Guest() { // nobody connects to a guest
+		n.listener = &listener{closed: make(chan struct{})}
+	} else if err := n.listen(ctx); err != nil {
 		return err
 	}
 	close(n.open)
@@ -315,6 +324,16 @@ func (n *Network) ownAddrs() (all []string) {
 		}
 	}
 	return all
+}
+
+// CheckAddrs refuses what Invite cannot take for addresses.
+func CheckAddrs(addrs []string) error {
+	for _, a := range addrs {
+		if host, _, err := net.SplitHostPort(a); err != nil || host == "" {
+			return fmt.Errorf("%q is no address: want a name or an address with a port, such as home.example.org:%d", a, Port)
+		}
+	}
+	return nil
 }
 
 // Invite makes an invitation and returns the line for who is invited. at, if there are any,
@@ -384,10 +403,10 @@ func (n *Network) keep(ctx context.Context) error {
 			n.o.Log.WarnContext(ctx, "the addresses of this machine are not noted", "error", err)
 		}
 		n.mu.Lock()
-		changed, all := n.changed, n.state.Machines
+		changed, s := n.changed, n.state
 		n.mu.Unlock()
-		for _, m := range all {
-			if !kept[m.ID] {
+		for _, m := range s.Machines {
+			if !kept[m.ID] && n.seeks(s, m) {
 				kept[m.ID] = true
 				n.running.Go(func() { n.keepLink(ctx, m.ID) })
 			}

@@ -26,18 +26,7 @@ func (s *state) removed() bool {
 // connected to is cut off at once. It returns the machines that were not reached: they hear of
 // it from the others once they are back. A machine that was removed before is told of again.
 func (n *Network) Remove(ctx context.Context, id ID) (unheard []Machine, err error) {
-	err = n.change(func(s *state) error {
-		m := s.find(id)
-		switch {
-		case m == nil || id == n.self:
-			return errNoMember
-		case !m.Gone:
-			m.Gone, m.Removed = true, time.Now().UTC().Truncate(time.Second)
-			m.Edition++
-		}
-		return nil
-	})
-	if err != nil {
+	if err := n.LockOut(id); err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex // guards unheard
@@ -58,6 +47,21 @@ func (n *Network) Remove(ctx context.Context, id ID) (unheard []Machine, err err
 	telling.Wait()
 	slices.SortFunc(unheard, func(a, b Machine) int { return cmp.Compare(a.Name, b.Name) })
 	return unheard, nil
+}
+
+// LockOut is Remove without the wait for other machines.
+func (n *Network) LockOut(id ID) error {
+	return n.change(func(s *state) error {
+		m := s.find(id)
+		switch {
+		case m == nil || id == n.self:
+			return errNoMember
+		case !m.Gone:
+			m.Gone, m.Removed = true, time.Now().UTC().Truncate(time.Second)
+			m.Edition++
+		}
+		return nil
+	})
 }
 
 // Removed is an error that says so if this machine belongs to the cluster no more.
@@ -103,7 +107,8 @@ func (n *Network) hear(_ context.Context, c net.Conn) {
 		return
 	}
 	var r reply
-	if err := n.learn(w.Machines, w.Control); err != nil {
+	from, _ := Caller(c) // no machine informs itself
+	if err := n.learn(from, w); err != nil {
 		r.Error = err.Error()
 	}
 	_ = send(c, r) // who has left asks again

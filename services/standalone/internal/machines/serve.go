@@ -152,6 +152,15 @@ func (n *Network) join(ctx context.Context, id ID, a application) reply {
 		return reply{Error: "the name of the machine or its zone is too long"}
 	}
 	err := n.change(func(s *state) (err error) {
+		var services []string
+		if n.o.Door {
+			if err := s.checkGuest(a); err != nil {
+				return err
+			}
+			services = Part{Services: a.Services}.running()
+		} else if a.Cluster != "" {
+			return errOtherCluster
+		}
 		if s.Invitations, err = admit(s.Invitations, a.Secret, id, n.o.Now()); err != nil {
 			return err
 		}
@@ -165,7 +174,7 @@ func (n *Network) join(ctx context.Context, id ID, a application) reply {
 		if zone == "" {
 			zone = s.freeZone(strings.ToLower(a.Name))
 		}
-		s.learn([]Machine{{ID: id, Name: a.Name, Zone: zone, Edition: 1}}, s.Control)
+		s.learn([]Machine{{ID: id, Name: a.Name, Zone: zone, Services: services, Edition: 1}}, s.Control)
 		return nil
 	})
 	if err != nil {

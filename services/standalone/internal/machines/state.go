@@ -30,6 +30,10 @@ type Machine struct {
 	Edition uint64   `json:"edition"`
 	// Nodes are those that store something on it, as it says itself.
 	Nodes []string `json:"nodes,omitempty"`
+	// Door marks a NATS server of a cluster of separate processes. Services are those that a guest
+	// of such a cluster was let in for; other machines have none. See door.go.
+	Door     bool     `json:"door,omitempty"`
+	Services []string `json:"services,omitempty"`
 	// Gone says that it belongs to the cluster no more, and never will again, since Removed.
 	Gone    bool      `json:"gone,omitempty"`
 	Removed time.Time `json:"removed,omitzero"`
@@ -78,7 +82,9 @@ type state struct {
 	Unproposed bool `json:"unproposed,omitempty"`
 }
 
-const stateVersion = 1
+// Doors and guests write doorVersion: earlier versions of Hangar would take a guest's directory
+// for that of a whole server.
+const stateVersion, doorVersion = 1, 2
 
 // read returns the state in a data directory; nil for none.
 func read(dir string) (*state, error) {
@@ -94,13 +100,18 @@ func read(dir string) (*state, error) {
 	if err := json.Unmarshal(b, &s); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if s.Version != stateVersion {
+	if s.Version != stateVersion && s.Version != doorVersion {
 		return nil, fmt.Errorf("%s is of a newer version of Hangar", path)
 	}
 	return &s, nil
 }
 
-func (s *state) write(dir string) error { return datadir.Write(dir, File, s) }
+func (s *state) write(dir string) error {
+	if s.hasDoors() {
+		s.Version = doorVersion
+	}
+	return datadir.Write(dir, File, s)
+}
 
 // copy returns one that can be changed while others read s.
 func (s *state) copy() *state {

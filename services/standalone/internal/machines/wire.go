@@ -37,6 +37,9 @@ type application struct {
 	Name   string `json:"name"`
 	// Zone is a wish; empty leaves it to who lets it in.
 	Zone string `json:"zone,omitempty"`
+	// Services are those that the machine will run. Cluster is set by a guest that joins again.
+	Services []string `json:"services,omitempty"`
+	Cluster  string   `json:"cluster,omitempty"`
 }
 
 // reply answers a hello.

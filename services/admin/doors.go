@@ -1,0 +1,151 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+)
+
+// doorTimeout bounds a request to one NATS server.
+const doorTimeout = 5 * time.Second
+
+// doors are the Machines of a cluster of separate processes. Its NATS servers let machines in, and
+// keep the list of them: see docs/adr/0047.
+type doors struct{ fleet *fleet }
+
+var _ Machines = doors{}
+
+// door is a NATS server through which machines can join.
+type door struct {
+	nodeapi.Remote
+	nodeapi.DoorStatus
+	up bool
+}
+
+// all lists the doors by name.
+func (d doors) all() (all []door) {
+	d.fleet.mu.Lock()
+	defer d.fleet.mu.Unlock()
+	for _, s := range d.fleet.servers {
+		if s.node.Door != nil {
+			all = append(all, door{nodeapi.Remote{Caller: d.fleet.conn, Service: nodeapi.ServiceNATS, Node: s.node.ID}, *s.node.Door, s.up(time.Now())})
+		}
+	}
+	slices.SortFunc(all, func(a, b door) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
+// ask sends one request to a door.
+func (o door) ask(ctx context.Context, request func(context.Context) error) error {
+	if !o.up {
+		return fault.New(fault.Unavailable, "the NATS server %s is away", o.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, doorTimeout)
+	defer cancel()
+	err := request(ctx)
+	if fault.Is(err, fault.Indeterminate) { // NATS drops what a user may not send
+		return fault.New(fault.Unavailable, "the NATS server %s does not answer. If its users are from an earlier version, run hangar init secrets again and restart the NATS servers", o.Name)
+	}
+	return fault.Wrap(fault.KindOf(err), err, "NATS server %s", o.Name)
+}
+
+// Invite implements Machines. The first door that is up invites, which is the door that the balancer
+// of deploy/compose leads to.
+func (d doors) Invite(ctx context.Context, addrs []string) (line string, err error) {
+	if err := d.fleet.Refresh(ctx, nodeapi.Window); err != nil {
+		return "", err
+	}
+	order := nodeapi.InviteOrder{Cluster: d.fleet.mirror.View().Cluster.ID, Addrs: addrs}
+	err = fault.New(fault.Precondition, "machines join through hangar nats, and no such server of this version runs, or all have HANGAR_CLUSTER_ADDR=off")
+	for _, o := range d.all() {
+		err = o.ask(ctx, func(ctx context.Context) (err error) {
+			line, err = o.Invite(ctx, order)
+			return err
+		})
+		if err == nil { // the doors are open now, and List asks only open doors
+			return line, d.fleet.Refresh(ctx, nodeapi.Window)
+		}
+		if !fault.Is(err, fault.Unavailable) {
+			break
+		}
+	}
+	return "", err
+}
+
+// List implements Machines.
+func (d doors) List(ctx context.Context) (all []Machine, err error) {
+	answered := false
+	for _, o := range d.all() {
+		if !o.Open {
+			continue
+		}
+		err = o.ask(ctx, func(ctx context.Context) error {
+			guests, err := o.Guests(ctx)
+			all, answered = merge(all, guests), answered || err == nil
+			return err
+		})
+	}
+	if answered {
+		return all, nil
+	}
+	return nil, err
+}
+
+// merge adds what one more door says of the guests.
+func merge(all []Machine, guests []nodeapi.Guest) []Machine {
+	for _, g := range guests {
+		i := slices.IndexFunc(all, func(m Machine) bool { return m.ID == g.ID })
+		if i < 0 {
+			i, all = len(all), append(all, Machine{ID: g.ID, Name: g.Name, Zone: g.Zone})
+		}
+		m := &all[i]
+		if g.Up || len(m.Nodes) == 0 { // a connected guest tells its door first
+			m.Nodes = g.Nodes
+		}
+		m.Up, m.Removed = m.Up || g.Up, m.Removed || g.Removed
+	}
+	return all
+}
+
+// Remove implements Machines. A door that misses the order hears of it from the other doors.
+func (d doors) Remove(ctx context.Context, id string, _ bool) (unheard []string, err error) {
+	var heard []string
+	for _, o := range d.all() {
+		switch failed := o.ask(ctx, func(ctx context.Context) error { return o.LockOut(ctx, id) }); {
+		case failed == nil:
+			heard = append(heard, o.Name)
+		case !fault.Is(failed, fault.NotFound): // a door that does not know the machine does not let it in
+			unheard, err = append(unheard, o.Name), errors.Join(err, failed)
+		}
+	}
+	if len(heard) == 0 {
+		return nil, fault.Wrap(fault.Unavailable, cmp.Or(err, errors.New("no NATS server knows the machine")), "the machine is not locked out")
+	}
+	// A replaced container is remembered for a while under the same name.
+	return slices.DeleteFunc(slices.Compact(unheard), func(name string) bool { return slices.Contains(heard, name) }), nil
+}
+
+// takeProposals stages the roles of machines that have joined through a door.
+func (s *Service) takeProposals(g *lifecycle.Group) error {
+	if s.deps.Machines != nil {
+		return nil
+	}
+	stop, err := nodeapi.ServeProposals(s.deps.Conn, func(ctx context.Context, all []nodeapi.Proposal) error {
+		var roles []catalog.Role
+		for _, p := range all {
+			roles = append(roles, catalog.Role{Node: p.Node, Service: p.Service, Zone: p.Zone, CapacityBytes: p.CapacityBytes, Witness: p.Witness})
+		}
+		return s.Propose(ctx, roles)
+	})
+	if err == nil {
+		g.Defer("proposals of machines", func(context.Context) error { stop(); return nil })
+	}
+	return err
+}

@@ -1,0 +1,108 @@
+package door
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/services/standalone/internal/broker"
+	"hangar.example/hangar.git/services/standalone/internal/machines"
+	"hangar.example/hangar.git/services/standalone/internal/secrets"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/rpc"
+)
+
+var quiet = slog.New(slog.DiscardHandler)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newDoor starts a NATS server with the users of a cluster, and its door.
+func newDoor(t *testing.T) *Door {
+	dir := t.TempDir()
+	must(t, secrets.Make(secrets.Options{Dir: dir, Owner: -1}))
+	s, err := natsd.Start(natsd.Options{Dir: t.TempDir(), UsersFile: filepath.Join(dir, "nats", "users.conf"), Account: broker.ServicesAccount, Logger: quiet})
+	must(t, err)
+	t.Cleanup(s.Shutdown)
+	o := machines.Options{Dir: filepath.Join(t.TempDir(), "door"), Listen: "127.0.0.1:0", Name: "nats-1", Log: quiet}
+	started, ended := make(chan *Door, 1), make(chan error, 1)
+	go func() {
+		ended <- lifecycle.Run(t.Context(), func(g *lifecycle.Group) error {
+			d, err := Start(g, s, object.NewNodeID(), o)
+			started <- d
+			return err
+		})
+	}()
+	t.Cleanup(func() { must(t, <-ended) })
+	return <-started
+}
+
+// join lets a guest in for some services.
+func join(t *testing.T, d *Door, services ...string) *machines.Network {
+	line, err := d.Invite(t.Context(), nodeapi.InviteOrder{Cluster: "the cluster"})
+	must(t, err)
+	o := machines.Options{Dir: t.TempDir(), Name: "guest", Log: quiet}
+	must(t, machines.Join(t.Context(), o, machines.Request{Line: line, Part: machines.Part{Services: services}}, func(string) {}, func(machines.Access) error { return nil }))
+	n, err := machines.Open(o)
+	must(t, err)
+	must(t, n.Begin(t.Context()))
+	return n
+}
+
+func connect(ctx context.Context, n *machines.Network, service string) (*rpc.Conn, error) {
+	o := rpc.Options{Node: object.NewNodeID(), Logger: quiet}
+	Through(n, service, &o)
+	return rpc.Connect(ctx, o)
+}
+
+// TestAGuestHasTheRightsOfItsServices: no other service's, not the admin's, and none once it is
+// locked out.
+func TestAGuestHasTheRightsOfItsServices(t *testing.T) {
+	d := newDoor(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := join(t, d, machines.Gateway)
+	for _, service := range []string{machines.Meta, machines.Blocks, "admin", "control"} {
+		if c, err := (entrance{n, service}).InProcessConn(); err == nil {
+			if _, err := c.Read(make([]byte, 1)); err == nil {
+				t.Errorf("a gateway is connected as %s", service)
+			}
+			c.Close()
+		}
+	}
+	conn, err := connect(ctx, n, machines.Gateway)
+	must(t, err)
+	defer conn.Close()
+	for subject, allowed := range map[string]bool{"hangar.blocks.all.release": true, newsSubject: false, "hangar.nats.n.invite.x": false, "hangar.admin.any.propose": false} {
+		must(t, conn.NATS().Publish(subject, nil))
+		must(t, conn.NATS().FlushWithContext(ctx))
+		last := conn.NATS().LastError()
+		if refused := last != nil && strings.Contains(last.Error(), subject); refused == allowed {
+			t.Errorf("%s: %v", subject, last)
+		}
+	}
+	if err := Propose(ctx, n, []nodeapi.Proposal{{Node: object.NewNodeID(), Service: machines.Meta}}); err == nil || !strings.Contains(err.Error(), "has not joined for") {
+		t.Errorf("a gateway proposes a metadata node: %v", err)
+	}
+
+	lost := conn.NATS().StatusChanged()
+	must(t, d.LockOut(ctx, n.Self().String()))
+	select {
+	case <-lost:
+	case <-ctx.Done():
+		t.Fatal("a guest that is locked out stays connected")
+	}
+	if err := Await(ctx, n, machines.Gateway); err == nil {
+		t.Error("a guest that is locked out connects again")
+	}
+}

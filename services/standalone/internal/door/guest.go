@@ -1,0 +1,116 @@
+package door
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/services/standalone/internal/machines"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/wire/rpc"
+)
+
+const (
+	// proposeName is what doors serve to pass a guest's roles on to an admin process.
+	proposeName = "propose"
+	// mostProposalBytes bounds what is read of a proposal and of its answer.
+	mostProposalBytes = 4 << 10
+	// timeout bounds a connection to a door, and a proposal.
+	timeout = 15 * time.Second
+)
+
+// natsName is what doors serve to connect a service to NATS.
+func natsName(service string) string { return "nats-" + service }
+
+// entrance leads one service of a guest to NATS.
+type entrance struct {
+	net     *machines.Network
+	service string
+}
+
+// InProcessConn connects to NATS through any door: see rpc.Options.InProcess.
+func (e entrance) InProcessConn() (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return e.net.DialDoor(ctx, natsName(e.service))
+}
+
+var errNoDirectWay = errors.New("a machine that has joined separate processes connects to NATS only")
+
+// Through has the connection of a guest's service go through a door. The addresses that nodes
+// announce for direct connections belong to the cluster's own network, and are not tried.
+func Through(n *machines.Network, service string, o *rpc.Options) {
+	o.InProcess, o.InboxPrefix = entrance{n, service}, "_INBOX_"+service
+	o.Dial = func(context.Context, string) (net.Conn, error) { return nil, errNoDirectWay }
+}
+
+// Await returns nil if a service of a guest can reach a door.
+func Await(ctx context.Context, n *machines.Network, service string) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c, err := n.DialDoor(ctx, natsName(service))
+	if err == nil {
+		c.Close()
+	}
+	return err
+}
+
+// Propose has the roles of a guest's nodes staged. It may be repeated.
+func Propose(ctx context.Context, n *machines.Network, roles []nodeapi.Proposal) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c, err := n.DialDoor(ctx, proposeName)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	if err := json.NewEncoder(c).Encode(roles); err != nil {
+		return err
+	}
+	var refusal string
+	if err := json.NewDecoder(io.LimitReader(c, mostProposalBytes)).Decode(&refusal); err != nil || refusal == "" {
+		return err
+	}
+	return errors.New(refusal)
+}
+
+// passProposal is the door's side of Propose.
+func (d *Door) passProposal(ctx context.Context, c net.Conn) {
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	var roles []nodeapi.Proposal
+	m := d.guest(c)
+	if m == nil || json.NewDecoder(io.LimitReader(c, mostProposalBytes)).Decode(&roles) != nil {
+		return
+	}
+	err := confine(roles, m)
+	if err == nil {
+		err = nodeapi.Propose(ctx, d.conn, roles)
+	}
+	refusal := ""
+	if err != nil {
+		refusal = err.Error()
+	}
+	_ = json.NewEncoder(c).Encode(refusal) // a guest that has left asks again
+}
+
+// confine puts roles into the guest's zone. It refuses all but one role for each storage service that
+// the guest has joined for.
+func confine(roles []nodeapi.Proposal, guest *machines.Machine) error {
+	left := slices.Clone(guest.Services)
+	for i, r := range roles {
+		at := slices.Index(left, r.Service)
+		if at < 0 || r.Service == machines.Gateway {
+			return errors.New("the machine has not joined for that role")
+		}
+		left, roles[i].Zone = slices.Delete(left, at, at+1), guest.Zone
+	}
+	return nil
+}

@@ -1,0 +1,238 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/netns"
+)
+
+// apart is a cluster of separate processes with TLS and a user of NATS for each service. Each NATS
+// server has a machine of its own. The office runs one process of each service, and its data
+// directory holds the secrets.
+type apart struct {
+	office *home
+	nats   []*home
+}
+
+func newApart(t *testing.T, net *netns.Network, servers int) *apart {
+	c := &apart{office: newHome(t, net, "office")}
+	secrets := []string{"init", "secrets"}
+	var urls []string
+	for i := range servers {
+		h := newHome(t, net, fmt.Sprint("nats-", i+1))
+		c.nats, urls = append(c.nats, h), append(urls, "nats://"+h.AddrPort(4222))
+		secrets = append(secrets, "--nats-host", h.Addr().String())
+	}
+	c.office.must(secrets...)
+	for _, h := range c.nats {
+		c.startNATS(h)
+	}
+	for service, more := range map[string][]string{
+		"admin": {
+			"HANGAR_NATS_CONTROL_USER=control", "HANGAR_NATS_CONTROL_INBOX=_INBOX_control", "HANGAR_NATS_CONTROL_PASSWORD_FILE=" + c.secret("admin/control.password"),
+			"HANGAR_ADMIN_TOKEN_FILE=" + c.secret("admin/admin.token"), "HANGAR_ADMIN_TLS_CERT=" + c.secret("admin/tls.crt"), "HANGAR_ADMIN_TLS_KEY=" + c.secret("admin/tls.key"),
+			"HANGAR_REPLICATION_FACTOR=1", "HANGAR_PARTITION_BITS=4", fmt.Sprint("HANGAR_CONTROL_REPLICAS=", servers), "HANGAR_DATA_DIR=" + t.TempDir(),
+		},
+		"meta": {"HANGAR_DATA_DIR=" + t.TempDir()}, "blocks": {"HANGAR_DATA_DIR=" + t.TempDir()}, "gateway": nil,
+	} {
+		cmd := exec.Command(harness.Bin(t, service))
+		cmd.Env = append(more, "HANGAR_NATS_URL="+strings.Join(urls, ","), "HANGAR_NATS_CA="+c.secret("ca.crt"), "HANGAR_NATS_USER="+service,
+			"HANGAR_NATS_PASSWORD_FILE="+c.secret(service+"/nats.password"), "HANGAR_NATS_INBOX=_INBOX_"+service, "HANGAR_ZONE=office", "HANGAR_OPS_ADDR=")
+		t.Cleanup(harness.RunWith(t, service, cmd, c.office.Start).Kill)
+	}
+	c.office.must("init", "secrets", "--s3", "http://127.0.0.1:3900")
+	c.office.must("init", "cluster", "--meta", "1", "--blocks", "1", "--disks", "--quiet")
+	c.office.must("key", "import", harness.AccessKey, harness.SecretKey)
+	c.office.must("bucket", "create", harness.Bucket)
+	c.office.must("bucket", "allow", harness.Bucket, harness.AccessKey, "--read", "--write")
+	return c
+}
+
+func (c *apart) secret(name string) string { return filepath.Join(c.office.dir, name) }
+
+func (c *apart) startNATS(h *home) {
+	env := []string{
+		"HANGAR_NATS_NAME=" + h.Name(), "HANGAR_NATS_USERS=" + c.secret("nats/users.conf"),
+		"HANGAR_NATS_CERT=" + c.secret("nats/tls.crt"), "HANGAR_NATS_KEY=" + c.secret("nats/tls.key"),
+	}
+	if len(c.nats) > 1 {
+		var routes []string
+		for _, other := range c.nats {
+			routes = append(routes, other.AddrPort(6222))
+		}
+		env = append(env, "HANGAR_NATS_CLUSTER_LISTEN=0.0.0.0:6222", "HANGAR_NATS_ROUTES="+strings.Join(routes, ","),
+			"HANGAR_NATS_CLUSTER_SECRET_FILE="+c.secret("nats/cluster.secret"))
+	}
+	h.begin(env, "nats", "--listen", "0.0.0.0:4222")
+}
+
+// keptToRights fails if NATS has refused a message, or if a guest has a secret of the cluster on its disk.
+func (c *apart) keptToRights(guests ...*home) {
+	t := c.office.t
+	for _, h := range c.nats {
+		if out := h.run.Output(); strings.Contains(out, "iolation") {
+			t.Errorf("%s has refused a message:\n%s", h.Name(), out)
+		}
+	}
+	for _, name := range []string{"admin/admin.token", "admin/control.password", "admin/nats.password", "meta/nats.password", "blocks/nats.password", "gateway/nats.password"} {
+		secret, err := os.ReadFile(c.secret(name))
+		for _, h := range guests {
+			for _, file := range []string{"machine.json", "credentials.json"} {
+				b, failed := os.ReadFile(filepath.Join(h.dir, file))
+				if err = errors.Join(err, failed); strings.Contains(string(b), strings.TrimSpace(string(secret))) {
+					t.Errorf("%s of %s holds %s", file, h.Name(), name)
+				}
+			}
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// ended waits until a machine has ended by itself, and checks its last words.
+func (h *home) ended(ctx context.Context, want string) {
+	h.t.Helper()
+	select {
+	case <-h.run.Done():
+	case <-ctx.Done():
+	}
+	if out := h.run.Output(); ctx.Err() != nil || !strings.Contains(out, want) {
+		h.t.Fatalf("%s was to end with %q:\n%s", h.Name(), want, out)
+	}
+}
+
+// TestJoinSeparateProcesses: the same two lines add storage and a gateway to a cluster of separate
+// processes. The machines go on without the NATS server that invited them, and that server does not
+// let a machine in that was removed while the server was away.
+func TestJoinSeparateProcesses(t *testing.T) {
+	net, ctx := netns.New(t), testContext(t, 5*time.Minute)
+	c, all := newApart(t, net, 3), stored{}
+	office, attic, kiosk := c.office, newHome(t, net, "attic"), newHome(t, net, "kiosk")
+	all.add(ctx, office, "before", 3<<20)
+	if conn, err := attic.DialContext(ctx, "tcp", c.nats[0].AddrPort(3901)); err == nil {
+		conn.Close()
+		t.Error("port 3901 is open before the first invitation")
+	}
+	if _, err := os.Stat(filepath.Join(c.nats[0].dir, "door")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a server writes for its door before the first invitation: %v", err)
+	}
+
+	line := attic.join(office)
+	attic.start(nil, line...)
+	kiosk.refused("another machine in already", line...)
+	kiosk.start(nil, append(kiosk.join(office), "--services", "gateway")...)
+	attic.refused("type the command where hangar invite was typed", "status")
+	office.must("layout", "config", "--copies", "2")
+	office.must("layout", "apply", "--yes", "--wait")
+	office.says(ctx, "data that others have too", 1, "machine", "list")
+	all.add(ctx, kiosk, "at the kiosk", 2<<20)
+	all.check(ctx, attic)
+	c.keptToRights(attic, kiosk)
+
+	c.nats[0].run.Kill()
+	all.add(ctx, attic, "without the server that invited", 2<<20)
+	all.check(ctx, kiosk)
+
+	kiosk.run.Kill()
+	eventually(ctx, t, "the kiosk is locked out", func() error {
+		out, err := office.command("machine", "remove", "kiosk", "--lost", "--yes")
+		if err != nil || !strings.Contains(out, "Not reached: nats-1") {
+			return fmt.Errorf("%w\n%s", err, out)
+		}
+		return nil
+	})
+	c.startNATS(c.nats[0])
+	eventually(ctx, t, "nats-1 hears of the removal", func() error {
+		b, err := os.ReadFile(filepath.Join(c.nats[0].dir, "door", "machine.json"))
+		if err == nil && !strings.Contains(string(b), `"gone"`) {
+			err = errors.New(string(b))
+		}
+		return err
+	})
+	net.Cut("kiosk", "nats-2")
+	net.Cut("kiosk", "nats-3")
+	kiosk.begin(nil, "server")
+	kiosk.ended(ctx, "was removed from its cluster")
+}
+
+// TestGuestsOfOneService: one machine adds only a metadata node and another only a block node. The
+// NATS server then loses its data, and both machines come back with theirs. At last both leave.
+func TestGuestsOfOneService(t *testing.T) {
+	if os.Getenv("HANGAR_LONG") == "" {
+		t.Skip("set HANGAR_LONG=1")
+	}
+	net, ctx := netns.New(t), testContext(t, 8*time.Minute)
+	c, all := newApart(t, net, 1), stored{}
+	office, rows, content := c.office, newHome(t, net, "rows"), newHome(t, net, "content")
+	all.add(ctx, office, "before", 3<<20)
+	rows.start(nil, append(rows.join(office), "--services", "meta")...)
+	content.start(nil, append(content.join(office), "--services", "blocks")...)
+	office.must("layout", "config", "--copies", "2")
+	office.must("layout", "apply", "--yes", "--wait")
+	office.says(ctx, "data that others have too", 2, "machine", "list")
+	all.add(ctx, office, "on both", 2<<20)
+	c.keptToRights(rows, content)
+
+	rows.run.Stop()
+	content.run.Stop()
+	rows.refused("other --services or --witness", append(rows.join(office), "--services", "gateway")...)
+	c.nats[0].run.Kill()
+	if err := os.RemoveAll(filepath.Join(c.nats[0].dir, "door")); err != nil {
+		t.Fatal(err)
+	}
+	c.startNATS(c.nats[0])
+	rows.begin(nil, "server")
+	rows.await("Waiting for the cluster")
+	rows.run.Stop()
+	office.says(ctx, "NAME", 1, "machine", "list")
+	rows.start(nil, office.invite()...)
+	content.start(nil, office.invite()...)
+	all.add(ctx, office, "they are back", 2<<20)
+
+	office.must("layout", "config", "--copies", "1")
+	office.leaves(rows)
+	office.leaves(content)
+	all.check(ctx, office)
+}
+
+// TestEveryChoiceOfServices: machines join a hangar server with each choice of --services.
+func TestEveryChoiceOfServices(t *testing.T) {
+	if os.Getenv("HANGAR_LONG") == "" {
+		t.Skip("set HANGAR_LONG=1")
+	}
+	net, ctx := netns.New(t), testContext(t, 8*time.Minute)
+	first, all := newHome(t, net, "first"), stored{}
+	first.found()
+	all.add(ctx, first, "before", 3<<20)
+	joined := map[string]*home{}
+	for _, services := range []string{"meta", "blocks", "meta,blocks", "meta,gateway", "blocks,gateway"} {
+		h := newHome(t, net, "with-"+strings.ReplaceAll(services, ",", "-"))
+		h.start(nil, append(h.join(first), "--services", services)...)
+		joined[services] = h
+	}
+	first.says(ctx, "buckets, keys and layout", 3, "machine", "list")
+	first.must("layout", "config", "--copies", "3")
+	first.must("layout", "apply", "--yes", "--wait")
+	for service, want := range map[string]int{" meta ": 4, " blocks ": 4} {
+		first.says(ctx, service, want, "layout", "show")
+	}
+	all.add(ctx, joined["meta,gateway"], "after", 2<<20)
+	first.run.Kill()
+	all.check(ctx, joined["blocks,gateway"])
+	joined["blocks"].run.Stop()
+	joined["blocks"].start(nil, "server")
+	if out := joined["blocks"].run.Output(); !strings.Contains(out, "S3 endpoint   none") {
+		t.Errorf("a later start has forgotten the choice:\n%s", out)
+	}
+}
