@@ -42,12 +42,20 @@ type carrier struct {
 	*keeper
 	name string   // see routesName
 	to   sync.Map // *routes.Machine by machines.ID
+	// seated reports whether a machine is or was one of the seat. Any other machine may still run a
+	// server from a failed attempt at the same edition. That server is about to be stopped, and must
+	// not get a vote or a copy of the control state.
+	seated func(machines.ID) bool
 }
 
-// serve lets other machines reach the server that takes routes at an address.
+// serve lets the machines of the seat reach the server that takes routes at an address.
 func (k *carrier) serve(at string) {
 	toServer := func(do func(ctx context.Context, local, far net.Conn)) func(context.Context, net.Conn) {
 		return func(ctx context.Context, far net.Conn) {
+			if from, other := machines.Caller(far); other && !k.seated(from) {
+				far.Close()
+				return
+			}
 			local, err := new(net.Dialer).DialContext(ctx, "tcp", at)
 			if err != nil {
 				far.Close()
@@ -59,7 +67,7 @@ func (k *carrier) serve(at string) {
 	k.net.Serve(k.name, toServer(machines.Splice))
 	k.net.Serve(k.name+quietPort, toServer(func(ctx context.Context, local, far net.Conn) {
 		from, _ := machines.Caller(far) // this machine does not take the quiet way to itself
-		k.carry(ctx, from, tls.Client(local, k.net.PeerTLS()), far, false)
+		k.carry(ctx, from, tls.Client(local, k.net.PeerTLS(k.seated)), far, false)
 	}))
 	k.net.Serve(k.name+readyPort, func(_ context.Context, c net.Conn) {
 		defer c.Close()
@@ -129,7 +137,7 @@ func (k *carrier) passOn(ctx context.Context, addr string, to machines.ID, quiet
 				return
 			}
 			if quiet {
-				k.carry(ctx, to, tls.Server(c, k.net.PeerTLS()), far, true)
+				k.carry(ctx, to, tls.Server(c, k.net.PeerTLS(k.seated)), far, true)
 			} else {
 				machines.Splice(ctx, c, far)
 			}

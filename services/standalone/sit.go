@@ -42,6 +42,11 @@ func (k *keeper) sitTogether(seat machines.Seat) error {
 	var running sync.WaitGroup
 	var mu sync.Mutex // guards met
 	var met []machines.ID
+	carrier.seated = func(id machines.ID) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Contains(met, id)
+	}
 	meet := func(all []machines.ID) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -66,7 +71,7 @@ func (k *keeper) sitTogether(seat machines.Seat) error {
 	s, err := natsd.Start(natsd.Options{
 		Dir: k.folder(seat.Began()), Name: k.net.Self().String(), Listen: "127.0.0.1:0", Private: true, Logger: k.t.Logger,
 		Cluster: &natsd.Cluster{
-			Name: "hangar", Listen: "127.0.0.1:0", Advertise: routeAddr(k.net.Self(), seat.Began()), Routes: routes, TLS: k.net.PeerTLS(),
+			Name: "hangar", Listen: "127.0.0.1:0", Advertise: routeAddr(k.net.Self(), seat.Began()), Routes: routes, TLS: k.net.PeerTLS(carrier.seated),
 			Alone: len(seat.On) == 1,
 		},
 	})

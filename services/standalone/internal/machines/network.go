@@ -171,12 +171,13 @@ func (n *Network) Linked(id ID) bool {
 	return id == n.self || n.links[id] != nil
 }
 
-// PeerTLS is for servers of machines that know each other by their keys.
-func (n *Network) PeerTLS() *tls.Config {
+// PeerTLS is for servers of machines that know each other by their keys. Only the machines
+// that admit accepts can connect.
+func (n *Network) PeerTLS(admit func(ID) bool) *tls.Config {
 	c := n.tls.Clone()
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		id, err := peerOf(s)
-		if err == nil && n.now().member(id) == nil {
+		if err == nil && (n.now().member(id) == nil || !admit(id)) {
 			err = errStranger
 		}
 		return err
