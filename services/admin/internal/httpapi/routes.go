@@ -67,8 +67,8 @@ func operations() []operation {
 		write("PlanCluster", tagCluster, "What a cluster would hold and survive. It need not exist. An extension.", planCluster),
 		write("InitCluster", tagCluster, "Gives a new cluster its first layout, access key and bucket. May be repeated: what is there, or was deleted, stays so. An extension.", initCluster),
 		write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes),
-		write("InviteMachine", tagCluster, "Makes an invitation with which another machine joins the cluster of a hangar server. An extension.", inviteMachine),
-		read("ListMachines", tagCluster, "The machines of a cluster of several hangar server. An extension.", listMachines, ofMachine),
+		write("InviteMachine", tagCluster, "Makes an invitation with which another machine joins the cluster. An extension.", inviteMachine),
+		read("ListMachines", tagCluster, "The machines that hangar join has made one cluster, or has added to separate processes. An extension.", listMachines, ofMachine),
 		slow(write("RemoveMachine", tagCluster, "Locks a machine out of the cluster, for good. An error while its data is needed, unless it is lost. An extension.", removeMachine)),
 
 		read("GetClusterLayout", tagLayout, "The layout in force and what is staged.", getClusterLayout),

@@ -19,8 +19,8 @@ func inviteCommand(c *client) *cobra.Command {
 	var addrs []string
 	cmd := &cobra.Command{
 		Use: "invite", GroupID: "cluster", Short: "Print a line with which another machine joins", Args: cobra.NoArgs,
-		Long: "Print a line for hangar join on another machine. It lets one machine in, once,\nwithin an hour. That machine may then do everything: give the line to nobody else.\n\n" +
-			"The other machine has to reach this one, on port 3901 unless HANGAR_CLUSTER_ADDR\nsays otherwise. If a router stands between them, have it pass that port on, and\nname it with --address, which is remembered.",
+		Long: "Print a line for hangar join on another machine. It lets one machine in, once,\nwithin an hour. That machine then gets all data and all keys: give the line to\nnobody else.\n\n" +
+			"The other machine has to reach this one, on port 3901 unless HANGAR_CLUSTER_ADDR\nsays otherwise. If a router stands between them, have it pass that port on, and\nname it with --address, which is remembered. In a cluster of separate processes,\nthat port belongs to hangar nats.",
 		Example: "  hangar invite\n  hangar invite --address home.example.org:3901",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := c.post(cmd, "InviteMachine", nil, adminv2.Invite{Addresses: addrs})
@@ -59,6 +59,9 @@ can be repeated.
 
 The machine stores nothing until its part of the layout is applied: see
 hangar layout preview.
+
+A machine that joins a cluster of separate processes runs no admin service. Its
+commands are typed where hangar invite was typed.
 
 A witness is a small third machine beside two large ones, so that either of the two
 may be away. It keeps all metadata, and content only while one of the two lacks it.`,
