@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -128,6 +129,9 @@ func (s *Store) openBadger() error {
 	if err := drain(bo); err != nil {
 		return openError(s.dir, err)
 	}
+	// Go clears memory that was used before, unless the system has it back: the empty table in
+	// memory would take its whole size at once.
+	debug.FreeOSMemory()
 	db, err := badger.Open(bo)
 	if err != nil {
 		return openError(s.dir, err)
