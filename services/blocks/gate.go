@@ -179,6 +179,14 @@ func (g *gate) Digests(ctx context.Context, p layout.Partition, s blockapi.Span,
 	return g.peer.Digests(ctx, p, s, known)
 }
 
+func (g *gate) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest, error) {
+	if err := g.enter(); err != nil {
+		return blockapi.Digest{}, err
+	}
+	defer g.leave()
+	return g.peer.Sum(ctx, of)
+}
+
 func (g *gate) Confirm(ctx context.Context, epoch uint64, from object.NodeID, entries []blockapi.Entry) ([]int, error) {
 	if err := g.enter(); err != nil {
 		return nil, err

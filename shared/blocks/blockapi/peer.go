@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"math/bits"
 
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -108,6 +109,28 @@ type Digests struct {
 	Leaves map[Leaf]Digest
 }
 
+// Partitions is a set of a ring's partitions, a bit for each: so its length says how many the
+// ring has.
+type Partitions []byte
+
+// LeastSetBits are those of the smallest ring whose partitions fill a byte.
+const LeastSetBits = 3
+
+// NoPartitions is the empty set of a ring with so many bits, LeastSetBits or more.
+func NoPartitions(bits uint8) Partitions { return make(Partitions, 1<<bits/8) }
+
+// Add puts a partition into the set.
+func (s Partitions) Add(p layout.Partition) { s[p/8] |= 1 << (p % 8) }
+
+// Has reports whether a partition is in the set.
+func (s Partitions) Has(p layout.Partition) bool { return s[p/8]&(1<<(p%8)) != 0 }
+
+// Bits are those of the set's ring; not ok if no ring has so many partitions.
+func (s Partitions) Bits() (n uint8, ok bool) {
+	n = uint8(bits.TrailingZeros(uint(8 * len(s))))
+	return n, n <= layout.MaxBits && 8*len(s) == 1<<n
+}
+
 // Peer is what the nodes of the block service offer each other, to keep
 // replicas alike and to move partitions. Safe for concurrent use.
 type Peer interface {
@@ -117,6 +140,9 @@ type Peer interface {
 	// Digests sums up a span of partition p. Leaves are left out when
 	// everything together is the same as known.
 	Digests(ctx context.Context, p layout.Partition, s Span, known Digest) (Digests, error)
+	// Sum sums up some partitions, and reads no disk unless something has changed. Errors:
+	// Invalid; NotImplemented from a node of an earlier version.
+	Sum(ctx context.Context, of Partitions) (Digest, error)
 	// Confirm says which references (counted through the owners of all
 	// entries) the node does not hold durably as a member of the ring of epoch:
 	// Unavailable when it is not one or does not know that ring. It queues what

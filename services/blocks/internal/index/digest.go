@@ -99,14 +99,29 @@ func getDigest(g kv.Getter, l blockapi.Leaf) (d blockapi.Digest, err error) {
 // Digests reads the digests of the leaves of a span, and their sum. Leaves
 // without references are left out.
 func Digests(r kv.Reader, s blockapi.Span) (all blockapi.Digest, leaves map[blockapi.Leaf]blockapi.Digest, err error) {
+	leaves = make(map[blockapi.Leaf]blockapi.Digest)
+	err = eachDigest(r, s, func(leaf blockapi.Leaf, d blockapi.Digest) {
+		all.Add(d)
+		leaves[leaf] = d
+	})
+	return all, leaves, err
+}
+
+// PartitionDigests reads the digest of each partition of a ring with so many bits.
+func PartitionDigests(r kv.Reader, bits uint8) ([]blockapi.Digest, error) {
+	all := make([]blockapi.Digest, 1<<bits)
+	err := eachDigest(r, blockapi.PartitionSpan(0, 0), func(leaf blockapi.Leaf, d blockapi.Digest) { all[leaf>>(16-bits)].Add(d) })
+	return all, err
+}
+
+func eachDigest(r kv.Reader, s blockapi.Span, take func(blockapi.Leaf, blockapi.Digest)) error {
 	first, last := s.Leaves()
 	it := r.Iterate([]byte{keyDigest})
 	defer it.Close()
-	leaves = make(map[blockapi.Leaf]blockapi.Digest)
 	for ok := it.Seek(digestKey(first)); ok; ok = it.Next() {
 		k := it.Key()
 		if len(k) != 3 {
-			return all, nil, fault.New(fault.Corrupt, "index: digest key of %d bytes", len(k))
+			return fault.New(fault.Corrupt, "index: digest key of %d bytes", len(k))
 		}
 		leaf := blockapi.Leaf(binary.BigEndian.Uint16(k[1:]))
 		if leaf > last {
@@ -114,16 +129,15 @@ func Digests(r kv.Reader, s blockapi.Span) (all blockapi.Digest, leaves map[bloc
 		}
 		v, err := it.Value()
 		if err != nil {
-			return all, nil, err
+			return err
 		}
 		d, err := decodeDigest(v)
 		if err != nil {
-			return all, nil, err
+			return err
 		}
-		all.Add(d)
-		leaves[leaf] = d
+		take(leaf, d)
 	}
-	return all, leaves, it.Err()
+	return it.Err()
 }
 
 // Summed computes the digests from the references themselves.

@@ -1,6 +1,7 @@
 package resync
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -113,14 +114,67 @@ func (c *Comparer) await(ctx context.Context, changed <-chan struct{}, wait time
 	}
 }
 
-// Round compares each of the node's partitions once with each other member,
-// beginning after the one that was compared last. It rests after each question.
-// An error says that a member could not be asked; the others were.
+// Round compares the node's partitions once with each other member. While nothing differs,
+// that takes one question for each member, and no disk. An error says that a member could
+// not be asked; the others were.
 func (c *Comparer) Round(ctx context.Context) error {
 	ring := c.Ring()
 	if ring == nil || len(ring.Assign) == 0 {
 		return nil
 	}
+	done, all, err := c.compareSums(ctx, ring)
+	if err == nil && !all {
+		err = c.comparePartitions(ctx, ring, done)
+	}
+	if errors.Is(err, errOvertaken) {
+		return nil // the change of the layout begins another round
+	}
+	for _, failure := range done {
+		err = errors.Join(err, failure)
+	}
+	if err == nil {
+		c.Rounds.Add(1)
+	}
+	return err
+}
+
+// errOvertaken ends a round whose ring is no longer in force.
+var errOvertaken = errors.New("the layout has changed")
+
+// outcomes are the members that a round is through with, each with its error if it could
+// not be asked.
+type outcomes map[object.NodeID]error
+
+// compareSums asks each member for one digest of all partitions that it shares with this node.
+// all reports that no member is left to be compared in detail.
+func (c *Comparer) compareSums(ctx context.Context, ring *layout.Ring) (done outcomes, all bool, err error) {
+	done = outcomes{}
+	if ring.Bits < blockapi.LeastSetBits {
+		return done, false, nil
+	}
+	common := shared(ring, c.Self)
+	for n, partitions := range common {
+		began := time.Now()
+		mine, err := c.Store.Sum(ctx, partitions)
+		if err != nil {
+			return nil, false, err
+		}
+		switch theirs, err := c.Network.At(n).Sum(ctx, partitions); {
+		case fault.Is(err, fault.NotImplemented):
+		case err != nil || theirs.Refs == 0 || theirs.Same(mine):
+			done[n] = err
+		}
+		if err := c.work.Rest(ctx, time.Since(began)); err != nil {
+			return nil, false, err
+		}
+	}
+	return done, len(done) == len(common), nil
+}
+
+// comparePartitions compares each partition with the members that are not done, beginning
+// after the one that was compared last. It rests after each question, and adds to done the
+// members that could not be asked.
+func (c *Comparer) comparePartitions(ctx context.Context, ring *layout.Ring, done outcomes) error {
 	v, err := c.Store.Mark(markCursor)
 	if err != nil {
 		return err
@@ -129,7 +183,6 @@ func (c *Comparer) Round(ctx context.Context) error {
 	if len(v) == 2 {
 		start = int(binary.BigEndian.Uint16(v)) + 1
 	}
-	failed := make(map[object.NodeID]error) // not asked again in this round
 	f := &finds{queued: time.Now()}
 	last := layout.Partition(start)
 	for i, together := 0, 1; i < ring.Partitions(); i += together {
@@ -142,15 +195,18 @@ func (c *Comparer) Round(ctx context.Context) error {
 		end := p + layout.Partition(together-1)
 		began := time.Now()
 		for _, n := range peers {
-			if failed[n] != nil {
+			if _, is := done[n]; is {
 				continue
 			}
 			if err := c.compare(ctx, ring, p, end, n, f); err != nil {
-				failed[n] = err
+				done[n] = err
 			}
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if now := c.Ring(); now != nil && now.Epoch != ring.Epoch {
+			return cmp.Or(c.keep(ctx, f, end), errOvertaken)
 		}
 		if last = end; time.Since(f.queued) > keepEvery {
 			if err := c.keep(ctx, f, last); err != nil {
@@ -162,17 +218,7 @@ func (c *Comparer) Round(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := c.queue(ctx, f); err != nil { // how far it came matters only to one that is broken off
-		return err
-	}
-	var errs []error
-	for _, err := range failed {
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		c.Rounds.Add(1)
-	}
-	return errors.Join(errs...)
+	return c.queue(ctx, f) // how far it came matters only to a round that is broken off
 }
 
 // finds are what a round has found and not queued yet, and when it last did.

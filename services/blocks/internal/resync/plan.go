@@ -44,6 +44,25 @@ func others(ring *layout.Ring, p layout.Partition, self object.NodeID) (nodes []
 	return nodes, member
 }
 
+// shared returns for each other node the partitions that self compares with that node.
+func shared(ring *layout.Ring, self object.NodeID) map[object.NodeID]blockapi.Partitions {
+	with := map[object.NodeID]blockapi.Partitions{}
+	for i := range ring.Partitions() {
+		p := layout.Partition(i)
+		peers, member := others(ring, p, self)
+		if !member || ring.StandsBy(p, self) {
+			continue
+		}
+		for _, n := range peers {
+			if with[n] == nil {
+				with[n] = blockapi.NoPartitions(ring.Bits)
+			}
+			with[n].Add(p)
+		}
+	}
+	return with
+}
+
 // questions is into how many parts all blocks are divided at least to be compared: the
 // answer about a part that differs has the digests of all its leaves.
 const questions = 16

@@ -55,6 +55,30 @@ func (s *Store) Digests(_ context.Context, p layout.Partition, span blockapi.Spa
 	return d, err
 }
 
+// Sum implements blockapi.Peer.
+func (s *Store) Sum(_ context.Context, of blockapi.Partitions) (sum blockapi.Digest, err error) {
+	bits, ok := of.Bits()
+	if !ok {
+		return sum, fault.New(fault.Invalid, "no ring has %d partitions", 8*len(of))
+	}
+	all, err := s.seen.digests[bits].Get(s.committer, func() (all []blockapi.Digest, err error) {
+		err = s.index.View(func(r kv.Reader) error {
+			all, err = index.PartitionDigests(r, bits)
+			return err
+		})
+		return all, err
+	})
+	if err != nil {
+		return sum, err
+	}
+	for p, d := range all {
+		if of.Has(layout.Partition(p)) {
+			sum.Add(d)
+		}
+	}
+	return sum, nil
+}
+
 // Confirm implements blockapi.Peer.
 func (s *Store) Confirm(ctx context.Context, epoch uint64, from object.NodeID, entries []blockapi.Entry) (lacking []int, err error) {
 	var want []index.Wanted

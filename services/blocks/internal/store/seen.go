@@ -6,7 +6,9 @@ import (
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/layout"
 )
 
 // seen is what was last read of the index by what looks there now and then.
@@ -15,6 +17,8 @@ type seen struct {
 	sweep  kv.Seen[sweepState]
 	queued kv.Seen[bool]
 	wanted kv.Seen[bool]
+	// digests are those of all partitions, by the bits of the ring.
+	digests [layout.MaxBits + 1]kv.Seen[[]blockapi.Digest]
 }
 
 // sweepState is the last owner that the sweep under way has seen, zeros for none, and when

@@ -30,7 +30,7 @@ func routine(subject string) bool {
 }
 
 var routineSubjects = []string{
-	"$SRV.", "$JSC.ARU.",
+	"$SRV.", "$JSC.ARU.", "$JS.API.STREAM.INFO.",
 	"hangar.meta.n.digests.", "hangar.blocks.n.digests.",
 	"hangar.meta.n.statistics.", "hangar.blocks.n.statistics.", "hangar.meta.n.counters.",
 }

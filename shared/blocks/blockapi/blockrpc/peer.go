@@ -59,6 +59,9 @@ func (s peerServer) digests(ctx context.Context, m rpc.Message) (rpc.Message, er
 	if err := unmarshal(m.Head, &w); err != nil {
 		return rpc.Message{}, err
 	}
+	if among := w.GetAmong(); len(among) > 0 {
+		return s.sum(ctx, among)
+	}
 	span, err := spanFromWire(w.GetSpan())
 	if err != nil {
 		return rpc.Message{}, err
@@ -72,6 +75,15 @@ func (s peerServer) digests(ctx context.Context, m rpc.Message) (rpc.Message, er
 		answer.Leaves = append(answer.Leaves, &blockpb.Leaf{Number: uint32(leaf), Digest: digestToWire(of)})
 	}
 	head, err := marshal(answer)
+	return rpc.Message{Head: head}, err
+}
+
+func (s peerServer) sum(ctx context.Context, of blockapi.Partitions) (rpc.Message, error) {
+	d, err := s.peer.Sum(ctx, of)
+	if err != nil {
+		return rpc.Message{}, err
+	}
+	head, err := marshal(&blockpb.DigestAnswer{All: digestToWire(d), Summed: true})
 	return rpc.Message{Head: head}, err
 }
 
@@ -140,6 +152,19 @@ func (r remotePeer) Digests(ctx context.Context, p layout.Partition, s blockapi.
 		d.Leaves[blockapi.Leaf(leaf.GetNumber())] = digestFromWire(leaf.GetDigest())
 	}
 	return d, nil
+}
+
+// Sum implements blockapi.Peer.
+func (r remotePeer) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest, error) {
+	var w blockpb.DigestAnswer
+	err := r.ask(ctx, opDigests, &blockpb.DigestRequest{Span: spanToWire(blockapi.Span{}), Among: of}, &w)
+	if err == nil && !w.GetSummed() {
+		err = fault.New(fault.NotImplemented, "node %s runs an earlier version", r.node)
+	}
+	if err != nil {
+		return blockapi.Digest{}, err
+	}
+	return digestFromWire(w.GetAll()), nil
 }
 
 // Confirm implements blockapi.Peer.
