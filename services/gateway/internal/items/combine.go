@@ -39,6 +39,11 @@ func (s *Service) Insert(ctx context.Context, w Write) error {
 	if err := w.check(); err != nil {
 		return err
 	}
+	done, err := metaapi.Turn(ctx, s.rows, w.row(), len(w.Value.Data))
+	if err != nil {
+		return err
+	}
+	defer done()
 	leave, err := s.admit(w.Bucket)
 	if err != nil {
 		return err

@@ -134,7 +134,12 @@ func (s *Service) InsertBatch(ctx context.Context, bucket object.BucketID, write
 			}
 			n++
 		}
-		if err := s.writeMany(ctx, all[:n], &done); err != nil {
+		turnOver, err := metaapi.Turn(ctx, s.rows, all[0].name.row(), bytes)
+		if err == nil {
+			err = s.writeMany(ctx, all[:n], &done)
+			turnOver()
+		}
+		if err != nil {
 			return done.partial(err, "%d of the batch's %d items are written, %d may be, the others are not", done.written, len(writes), done.unknown)
 		}
 		all = all[n:]

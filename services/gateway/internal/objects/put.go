@@ -89,6 +89,11 @@ func (s *Service) putInline(ctx context.Context, in PutInput, as cover, version 
 	if err := checkSize(in.Body, int64(size)); err != nil {
 		return Info{}, err
 	}
+	done, err := metaapi.Turn(ctx, s.rows, record.ObjectKey(in.Bucket, in.Key), len(row))
+	if err != nil {
+		return Info{}, err
+	}
+	defer done()
 	head, sum, err := s.newHead(in, as.cipher, version, int64(size))
 	if err == nil {
 		err = s.hideHead(&head, &as.metadata)

@@ -12,6 +12,8 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metafar"
 	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
+	"hangar.example/hangar.git/shared/wire/outage"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -49,6 +51,62 @@ func (t *term) moves() {
 	if later := min(time.Since(t.began)+operationTimeout, t.most); later > time.Duration(t.lasts.Load()) {
 		t.lasts.Store(int64(later))
 	}
+}
+
+var _ metaapi.Queued = (*Client)(nil)
+
+// Turn implements metaapi.Queued.
+func (c *Client) Turn(ctx context.Context, key metaapi.RowKey, bytes int) (done func(), err error) {
+	if c.afar == nil {
+		return func() {}, nil
+	}
+	nodes := c.place().slot(&key).target.Nodes
+	if !c.afar.Cross(nodes) {
+		return func() {}, nil
+	}
+	ctx, stop := c.While(ctx, key)
+	defer stop()
+	done, err = c.afar.Turn(ctx, nodes, bytes)
+	if cause := context.Cause(ctx); err != nil && outage.Of(cause) != nil {
+		return nil, cause
+	}
+	return done, err
+}
+
+// askPage calls ask to fetch a page from a node, of at most so many bytes. ask returns about how
+// many came.
+func (c *Client) askPage(ctx context.Context, n object.NodeID, ask func(ctx context.Context, most int) (int, error)) error {
+	if c.afar != nil && c.afar.Far(n) {
+		return c.afar.Page(ctx, n, metaapi.MaxScanBytes, c.nodeTimeout(), ask)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.nodeTimeout())
+	defer cancel()
+	_, err := ask(ctx, metaapi.MaxScanBytes)
+	return err
+}
+
+// scanAt asks a node for a page, and sets how large that may be.
+func (c *Client) scanAt(ctx context.Context, n object.NodeID, q *metaapi.ScanRequest) (reply metaapi.ScanReply, err error) {
+	err = c.askPage(ctx, n, func(ctx context.Context, most int) (bytes int, err error) {
+		q.MaxBytes = most
+		reply, err = metarpc.At(c.caller, n).Scan(ctx, q)
+		for i := range reply.Rows {
+			row := &reply.Rows[i]
+			bytes += len(row.Key) + len(row.Sub) + len(row.Head) + len(row.Body)
+		}
+		return bytes, err
+	})
+	return reply, err
+}
+
+// whilePaging bounds a listing by operationTimeout, and by slowTimeout while pages come from afar.
+func (c *Client) whilePaging(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ring := c.place().ring; ring == nil || !c.afar.Cross(ring.Nodes) {
+		return context.WithTimeout(ctx, operationTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, slowTimeout)
+	ctx, stop := patience.While(ctx, operationTimeout, func() bool { return c.afar.Paged(operationTimeout / 2) })
+	return ctx, func() { stop(); cancel() }
 }
 
 // exchange is a request of one or several operations on rows of the same replicas.

@@ -43,9 +43,11 @@ func (c *Client) Counters(ctx context.Context, t metaapi.Table, b object.BucketI
 
 // askCounters asks one node.
 func (c *Client) askCounters(ctx context.Context, n *counted, t metaapi.Table, b object.BucketID) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.nodeTimeout())
-	defer cancel()
-	if n.sums, err = metarpc.At(c.caller, n.node).Counters(ctx, t, b); err != nil {
+	err = c.askPage(ctx, n.node, func(ctx context.Context, _ int) (_ int, err error) {
+		n.sums, err = metarpc.At(c.caller, n.node).Counters(ctx, t, b)
+		return 0, err
+	})
+	if err != nil {
 		return &lostNode{n.node, err}
 	}
 	if b.IsZero() && len(n.sums) == 0 {

@@ -80,9 +80,10 @@ func together[T any](all []T, f func(i int, of T) error) error {
 func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.Partition,
 	one bool, a *admitted, f func(context.Context, *placement, []object.NodeID) error,
 ) error {
+	caller := ctx
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, operationTimeout)
+		ctx, cancel = c.whilePaging(ctx)
 		defer cancel()
 	}
 	lacks := func(out *outage.Outage) bool { return c.lacksNodes(out, parts, one) }
@@ -97,7 +98,8 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 		if err := context.Cause(ctx); outage.Of(err) != nil {
 			return err
 		}
-		if err := ctx.Err(); err != nil {
+		if ctx.Err() != nil {
+			err := cmp.Or(caller.Err(), context.DeadlineExceeded)
 			if last == nil {
 				last = err
 			}

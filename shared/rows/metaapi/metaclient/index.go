@@ -159,9 +159,11 @@ func (m *indexMerge) fetch(ctx context.Context, r *indexRun) error {
 		Epoch: m.p.epoch(), Admitted: m.admitted, Table: m.r.Table, Bucket: m.r.Bucket,
 		From: r.from, Until: r.until, Reverse: m.r.Reverse, Limit: min(m.r.Limit+1, metaapi.MaxScanLimit),
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.c.nodeTimeout())
-	defer cancel()
-	reply, err := metarpc.At(m.c.caller, r.node).Index(ctx, &q)
+	var reply metaapi.IndexReply
+	err := m.c.askPage(ctx, r.node, func(ctx context.Context, _ int) (_ int, err error) {
+		reply, err = metarpc.At(m.c.caller, r.node).Index(ctx, &q)
+		return 0, err
+	})
 	if err := unserved(r.node, err, reply.Old, reply.Epoch, reply.Behind); err != nil {
 		return err
 	}

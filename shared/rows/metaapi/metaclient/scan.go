@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/metaapi/metarpc"
 )
 
 // Scan implements metaapi.Rows.
@@ -455,14 +454,12 @@ func (m *merge) fetch(ctx context.Context, r *run, limit int) error {
 		Prefix: m.r.Prefix, Key: m.r.Key, Delimiter: m.r.Delimiter,
 		FromKey: r.fromKey, FromSub: r.fromSub, UntilSub: r.untilSub, Reverse: m.r.reverse,
 		Live: m.r.live, Current: m.r.Current, Changes: m.r.changes, Incarnation: r.incarnation, After: r.after,
-		Limit: limit, MaxBytes: metaapi.MaxScanBytes,
+		Limit: limit,
 	}
 	if r.bodies {
 		q.BodyBytes = maxBodyAlong
 	}
-	nodeCtx, cancel := context.WithTimeout(ctx, m.c.nodeTimeout())
-	defer cancel()
-	reply, err := metarpc.At(m.c.caller, r.node).Scan(nodeCtx, &q)
+	reply, err := m.c.scanAt(ctx, r.node, &q)
 	if err := unserved(r.node, err, reply.Old, reply.Epoch, reply.Behind); err != nil {
 		return err
 	}

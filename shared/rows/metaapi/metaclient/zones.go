@@ -37,7 +37,7 @@ func (c *Client) watchZones(z Zones) {
 	}
 	c.zone = z.Zone
 	c.outages = outage.New(outage.Options{
-		Home: z.Home, Zone: z.Zone, Heard: z.Heard, Ask: c.greet,
+		Home: z.Home, Zone: z.Zone, Heard: func() map[object.NodeID]time.Duration { return c.heard(z) }, Ask: c.greet,
 		Nodes: func() []object.NodeID {
 			if ring := c.place().ring; ring != nil {
 				return ring.Nodes
@@ -45,6 +45,20 @@ func (c *Client) watchZones(z Zones) {
 			return nil
 		},
 	})
+}
+
+// heard is that of outage.Options. Any answer is a sign of life: the question for one may wait
+// behind many requests.
+func (c *Client) heard(z Zones) map[object.NodeID]time.Duration {
+	heard := c.afar.Heard()
+	if z.Heard != nil {
+		for n, ago := range z.Heard() {
+			if answered, known := heard[n]; !known || ago < answered {
+				heard[n] = ago
+			}
+		}
+	}
+	return heard
 }
 
 // Outages notices when other zones do not answer; nil where all nodes are in one.

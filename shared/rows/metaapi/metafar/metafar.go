@@ -5,6 +5,8 @@
 //   - A large request crosses the sender's line once, compressed. The replica that gets it passes
 //     it on to the other far ones.
 //
+// Writes wait for their turn at home, and pages of listings are as large as the line allows.
+//
 // The protocol stays as it is: a request that is passed on is a message that took another way, and
 // only the answers that reach the coordinator count.
 package metafar
@@ -64,6 +66,9 @@ type Lines struct {
 
 	mu    sync.Mutex
 	nodes map[object.NodeID]*node // the far ones; guarded by mu
+	// Small writes do not wait behind large ones. Both are guarded by mu.
+	small, large queue
+	paged        time.Time // when a page last came; guarded by mu
 }
 
 // node is what is known of a far replica.
@@ -71,13 +76,15 @@ type node struct {
 	heard   time.Time // its last answer
 	asked   time.Time // when the latest of the requests that it has answered was sent
 	moved   time.Time // when it last answered, or took bytes
+	given   time.Time // when it was last the first choice for a parcel
 	quick   time.Time // when it last answered within nextDoor
 	earlier time.Time // when it did not understand a parcel
+	page    int       // bytes that it is asked for at once
 }
 
 // New returns Lines on which far reports whether a node stands in another zone.
 func New(caller rpc.Caller, far func(object.NodeID) bool) *Lines {
-	return &Lines{caller: caller, far: far, nodes: map[object.NodeID]*node{}}
+	return &Lines{caller: caller, far: far, nodes: map[object.NodeID]*node{}, small: queue{window: narrowest}, large: queue{window: narrowest}}
 }
 
 // Far reports whether a node stands in another zone.
@@ -88,9 +95,26 @@ func (l *Lines) Cross(nodes []object.NodeID) bool {
 	return l != nil && slices.ContainsFunc(nodes, l.far)
 }
 
+func (l *Lines) farOf(nodes []object.NodeID) []object.NodeID {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n object.NodeID) bool { return !l.far(n) })
+}
+
+// Heard is how long ago each far node last answered or took bytes.
+func (l *Lines) Heard() map[object.NodeID]time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	heard := make(map[object.NodeID]time.Duration, len(l.nodes))
+	for id, n := range l.nodes {
+		if !n.moved.IsZero() {
+			heard[id] = time.Since(n.moved)
+		}
+	}
+	return heard
+}
+
 // Gather is that of rpc.Caller. It also returns context.DeadlineExceeded after the round's Silence.
 func (l *Lines) Gather(ctx context.Context, r Round, each func(rpc.Answer) bool) error {
-	far := slices.DeleteFunc(slices.Clone(r.Target.Nodes), func(n object.NodeID) bool { return !l.far(n) })
+	far := l.farOf(r.Target.Nodes)
 	slow, understood := l.judge(far)
 	if slow && understood && (r.Bytes >= large || r.Fetches) {
 		o, err := l.newOnce(r, far)

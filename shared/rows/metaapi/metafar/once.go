@@ -16,6 +16,8 @@ const (
 	// doubt is how long far nodes may take nothing before another one is asked as well: full
 	// lines are often silent for a second. After silence a node is given up.
 	doubt, silence = 2 * time.Second, 10 * time.Second
+	// stays is for how long after a parcel the next goes to the same node.
+	stays = 30 * time.Second
 	// lookEvery is how often a round looks for that.
 	lookEvery = 250 * time.Millisecond
 	// A request of worthWaiting bytes waits up to doubt for a direct connection. A smaller one
@@ -60,16 +62,28 @@ func (l *Lines) newOnce(r Round, far []object.NodeID) (*once, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// Rounds end with a quorum, so the node that was heard last is the quickest that is there.
+	// Rounds end with a quorum, so the node that was heard last is the quickest that is there. But
+	// parcels stay with a node that takes them: parcels to two zones would share the line, and each
+	// zone would be taken for as slow as its share.
+	rank := func(id object.NodeID) time.Time {
+		n := l.node(id)
+		if time.Since(n.given) < stays && time.Since(n.moved) < doubt {
+			return n.given.Add(2 * stays)
+		}
+		return n.heard
+	}
 	slices.SortStableFunc(o.far, func(a, b address) int {
 		switch first := slices.Contains(r.For, a.node); {
 		case first == slices.Contains(r.For, b.node):
-			return l.node(b.node).heard.Compare(l.node(a.node).heard)
+			return rank(b.node).Compare(rank(a.node))
 		case first:
 			return -1
 		}
 		return 1
 	})
+	if len(o.far) > 0 && r.For == nil {
+		l.node(o.far[0].node).given = time.Now()
+	}
 	return o, nil
 }
 
@@ -167,9 +181,13 @@ func (o *once) send(ctx context.Context, to address, onward []address) {
 		if err != nil {
 			a.Err = fault.Wrap(fault.Indeterminate, err, "no answer came")
 		}
-		if a.Err == nil && o.Far(to.node) {
+		if o.Far(to.node) {
 			o.mu.Lock()
-			o.answered(to.node, sent)
+			if a.Err == nil {
+				o.answered(to.node, sent)
+			} else {
+				o.node(to.node).given = time.Time{}
+			}
 			o.mu.Unlock()
 		}
 		a.Again = a.Again || passed

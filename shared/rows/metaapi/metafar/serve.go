@@ -3,6 +3,7 @@ package metafar
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
@@ -123,8 +124,12 @@ func (s *Server) passOn(p parcel, to address) {
 
 // deliver sends a parcel to a node, or the request in it to a node of an earlier version.
 func (s *Server) deliver(ctx context.Context, p parcel, to address) error {
-	t := rpc.Target{Subject: to.door, Nodes: []object.NodeID{to.node}, Bulk: silence, Silence: silence}
+	t := rpc.Target{Subject: to.door, Nodes: []object.NodeID{to.node}, Bulk: silence, Silence: silence, Direct: doubt}
 	_, err := s.caller.Call(ctx, t, p.message(to.node, nil))
+	if errors.Is(err, rpc.ErrNoWay) && s.answers(ctx, to) {
+		t.Direct = 0
+		_, err = s.caller.Call(ctx, t, p.message(to.node, nil))
+	}
 	if !fault.Is(err, fault.Invalid) {
 		return err
 	}
@@ -135,4 +140,17 @@ func (s *Server) deliver(ctx context.Context, p parcel, to address) error {
 	t.Direct = doubt // over NATS, replicas of other partitions would hear it
 	_, err = s.caller.Call(ctx, t, request)
 	return err
+}
+
+// answers reports whether a node answers over NATS, by a parcel for nobody. There all replicas of
+// the partition hear a message: parcels for a node that hangs would fill the line in vain.
+func (s *Server) answers(ctx context.Context, to address) (is bool) {
+	ctx, cancel := context.WithTimeout(ctx, silence)
+	defer cancel()
+	t := rpc.Target{Subject: to.door, Nodes: []object.NodeID{to.node}}
+	err := s.caller.Gather(ctx, t, parcel{}.message(object.NodeID{}, nil), func(rpc.Answer) bool {
+		is = true
+		return true
+	})
+	return err == nil && is
 }

@@ -1,0 +1,125 @@
+package metafar
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// wire is a line to one far node, which answers in the order of arrival.
+type wire struct {
+	*Lines
+	to   []object.NodeID
+	rate float64 // bytes a second
+
+	mu   sync.Mutex
+	free time.Time
+}
+
+func newWire(mbit float64) *wire {
+	return &wire{Lines: New(nil, func(object.NodeID) bool { return true }), to: []object.NodeID{object.NewNodeID()}, rate: mbit * 1e6 / 8}
+}
+
+// carry returns once bytes have crossed the line, and a round trip has passed.
+func (w *wire) carry(bytes int) {
+	w.mu.Lock()
+	if now := time.Now(); w.free.Before(now) {
+		w.free = now
+	}
+	w.free = w.free.Add(time.Duration(float64(bytes) / w.rate * float64(time.Second)))
+	wait := time.Until(w.free)
+	w.mu.Unlock()
+	time.Sleep(wait + 30*time.Millisecond)
+}
+
+// write has clients write at once, and returns the longest that a write was under way.
+func (w *wire) write(t *testing.T, clients, bytes int) (longest time.Duration) {
+	var writing sync.WaitGroup
+	for range clients {
+		writing.Go(func() {
+			done, err := w.Turn(t.Context(), w.to, bytes)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer done()
+			sent := time.Now()
+			w.carry(bytes)
+			w.Lines.mu.Lock()
+			defer w.Lines.mu.Unlock()
+			w.answered(w.to[0], sent)
+			longest = max(longest, time.Since(sent))
+		})
+	}
+	writing.Wait()
+	return longest
+}
+
+// TestWritesWaitAtHome: on lines of any speed, writes fill the line, and none is under way for long.
+func TestWritesWaitAtHome(t *testing.T) {
+	for _, mbit := range []float64{1, 20, 1000} {
+		synctest.Test(t, func(t *testing.T) {
+			const clients, bytes = 1000, 30_000
+			w, began := newWire(mbit), time.Now()
+			longest := w.write(t, clients, bytes)
+			needs := time.Duration(clients * bytes / w.rate * float64(time.Second))
+			if took := time.Since(began); took > needs+time.Second/2 || longest > 3*time.Second {
+				t.Errorf("%v Mbit/s: %v for what needs %v, and a write was under way for %v", mbit, took, needs, longest)
+			}
+		})
+	}
+}
+
+func TestAWaitEndsWithSilenceOrTheClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWire(1)
+		for range fewest {
+			done, err := w.Turn(t.Context(), w.to, 1<<20)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer done()
+		}
+		began := time.Now()
+		if _, err := w.Turn(t.Context(), w.to, 100); err != nil || time.Since(began) > 0 {
+			t.Errorf("a small write behind large ones, after %v: %v", time.Since(began), err)
+		}
+		if _, err := w.Turn(t.Context(), w.to, 1<<20); !fault.Is(err, fault.Unavailable) || time.Since(began) != silence {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := w.Turn(ctx, w.to, 1<<20); !fault.Is(err, fault.Canceled) || len(w.large.waiting) > 0 {
+			t.Errorf("%d writes wait, %v", len(w.large.waiting), err)
+		}
+	})
+}
+
+// TestPagesSuitTheLine: no page of a slow line takes as long as a node may be silent, and pages of a
+// fast line are soon whole.
+func TestPagesSuitTheLine(t *testing.T) {
+	const whole, limit = 768 << 10, 2 * time.Second
+	for _, mbit := range []float64{1, 5, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			w, last := newWire(mbit), 0
+			for range 4 {
+				err := w.Page(t.Context(), w.to[0], whole, limit, func(ctx context.Context, most int) (int, error) {
+					w.carry(most)
+					last = most
+					return most, ctx.Err()
+				})
+				if err != nil {
+					t.Errorf("%v Mbit/s, a page of %d bytes: %v", mbit, last, err)
+				}
+			}
+			if last < min(whole, int(w.rate/2)) {
+				t.Errorf("%v Mbit/s: pages of %d bytes", mbit, last)
+			}
+		})
+	}
+}
