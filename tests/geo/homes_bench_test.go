@@ -3,9 +3,9 @@ package geo
 import (
 	"context"
 	"fmt"
-	"os"
+	"io/fs"
+	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,63 +15,12 @@ import (
 	"hangar.example/hangar.git/tests/harness/netns"
 )
 
-// BenchmarkHomes prints the table of uploads in docs/operations/geo.md: seconds, and how many times
-// that is of what the line alone needs for the content. Run it with -benchtime 1x.
-func BenchmarkHomes(b *testing.B) {
-	const photo, item = 5_000_000, 500_000
-	h := joinHomes(b)
-	at, seed := h.all[0], 0
-	upload := func(b *testing.B, name string, mbit int64, clients, size int, store func(key, content string) error) {
-		contents := make([]string, clients)
-		for i := range contents {
-			seed++
-			contents[i] = noise(seed, size)
-		}
-		for h.traffic(time.Second/2) > 10_000 { // the last copies of earlier uploads
-		}
-		var uploading sync.WaitGroup
-		before, began := h.net.Carried(at.Zone()), time.Now()
-		for i, content := range contents {
-			uploading.Go(func() {
-				if err := store(fmt.Sprint(seed, "-", i), content); err != nil {
-					b.Error(err)
-				}
-			})
-		}
-		uploading.Wait()
-		took, bytes := time.Since(began).Seconds(), float64(clients*size)
-		load, _ := os.ReadFile("/proc/loadavg") // it is only shown
-		fmt.Printf("%2d Mbit/s  %-22s %6.2f s  %.2f of the line's time  %.2f bytes a byte  load %.5s\n",
-			mbit, name, took, took/(bytes*8/1e6/float64(mbit)), float64(h.net.Carried(at.Zone())-before)/bytes, load)
-	}
-	object := func(key, content string) error { return put(b.Context(), at.s3, key, content) }
-	for _, mbit := range []int64{20, 10, 5, 2} {
-		b.Run(fmt.Sprintf("%dMbit", mbit), func(b *testing.B) {
-			h.lines(mbit)
-			upload(b, "first photo", mbit, 1, photo, object)
-			if mbit == 20 { // the first two go to different homes, each on new connections
-				upload(b, "second photo", mbit, 1, photo, object)
-				upload(b, "third photo", mbit, 1, photo, object)
-			}
-			upload(b, "four photos", mbit, 4, photo, object)
-			upload(b, "four items", mbit, 4, item, func(key, value string) error { return at.insert(b.Context(), key, value) })
-			upload(b, "64 objects of 30 KB", mbit, 64, 30_000, object)
-			h.net.Cut(h.all[2].Zone(), netns.Everyone)
-			upload(b, "photo, a home just cut", mbit, 1, photo, object)
-			upload(b, "photo, a home away", mbit, 1, photo, object)
-			h.lines(0)
-			h.net.Heal()
-			eventually(b, "the third home is back", func(ctx context.Context) error { return put(ctx, h.all[2].s3, "back", "again") })
-			time.Sleep(10 * time.Second) // it fetches what it has missed
-			b.ReportMetric(0, "ns/op")
-		})
-	}
-}
-
 // BenchmarkIdleHome measures what the busiest of three idle homes sends and receives, with the
-// headers of IP and TCP. It takes a quarter of an hour.
+// headers of IP and TCP, and fails if a home writes to its data directory. It takes 25 minutes.
 func BenchmarkIdleHome(b *testing.B) {
-	const settle, window = 5 * time.Minute, 10 * time.Minute // replicas compare once in that time
+	// The uploads are noted in usage after 5 minutes and in the control state after 10. Mirrors ask
+	// more often for a while then. Everything that recurs comes at least once in the window.
+	const settle, window = 15 * time.Minute, 10 * time.Minute
 	h := joinHomes(b)
 	for i := range 500 {
 		if err := put(b.Context(), h.all[0].s3, fmt.Sprint(i), noise(i, 40_000)); err != nil {
@@ -79,7 +28,49 @@ func BenchmarkIdleHome(b *testing.B) {
 		}
 	}
 	time.Sleep(settle)
+	began := time.Now()
 	b.ReportMetric(float64(h.traffic(window))*float64(24*time.Hour/window)/1e6, "MB/day")
+	b.ReportMetric(0, "ns/op")
+	for _, at := range h.all {
+		at.unchangedSince(began)
+	}
+}
+
+// unchangedSince fails the test if something in the home's data directory has changed.
+func (h *home) unchangedSince(began time.Time) {
+	err := filepath.Walk(h.dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil && info.ModTime().After(began) {
+			h.t.Errorf("%s was written after %v of idleness", path, info.ModTime().Sub(began))
+		}
+		return err
+	})
+	if err != nil {
+		h.t.Error(err)
+	}
+}
+
+// BenchmarkLimitedRepair measures what a home receives, with the headers of IP and TCP, while it
+// fetches 300 MB that it has missed at a limit of 2 MiB/s. Run it with -benchtime 1x.
+func BenchmarkLimitedRepair(b *testing.B) {
+	const photos, limit, window = 60, 2 << 20, 2 * time.Minute
+	h := joinHomes(b)
+	at, away := h.all[0], h.all[2]
+	at.must("zone", "limit", away.Zone(), fmt.Sprintf("%.3fMbit", limit*8/1e6))
+	away.run.Kill()
+	for i := range photos {
+		eventually(b, "storing a photo", func(ctx context.Context) error { return put(ctx, at.s3, fmt.Sprint(i), noise(i, photoBytes)) })
+	}
+	h.lines(50)
+	away.start(nil, "server")
+	eventually(b, "the repair begins", func(context.Context) error {
+		if bytes := h.traffic(time.Second); bytes < limit/2 {
+			return fmt.Errorf("%d bytes a second", bytes)
+		}
+		return nil
+	})
+	before := h.net.Brought(away.Zone())
+	time.Sleep(window)
+	b.ReportMetric(100*float64(h.net.Brought(away.Zone())-before)/window.Seconds()/limit, "%-of-limit")
 	b.ReportMetric(0, "ns/op")
 }
 

@@ -37,6 +37,8 @@ type home struct {
 type homes struct {
 	net *netns.Network
 	all [3]*home
+	// elsewhere is a machine of no home, which runs nothing.
+	elsewhere *netns.Host
 }
 
 // lineDelay is half the round trip between two homes.
@@ -61,6 +63,7 @@ func joinHomes(t testing.TB) *homes {
 		}
 		at.await("Ctrl-C stops it.")
 	}
+	h.elsewhere = h.net.Host(t, "elsewhere", "internet")
 	first := h.all[0]
 	eventually(t, "three machines keep the control state", func(context.Context) error {
 		if out, err := first.command("machine", "list"); err != nil || strings.Count(out, "buckets, keys and layout") != 3 {

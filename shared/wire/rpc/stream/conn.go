@@ -2,6 +2,7 @@ package stream
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
@@ -55,6 +56,11 @@ type Conn struct {
 	in    *bufio.Reader
 	out   []byte // for the beginning of a frame
 	files *files // nil where none can come
+	// aborted is closed by abort, for a Send that waits for its turn on a line.
+	aborted <-chan struct{}
+	abort   context.CancelFunc
+	// answers says that this is the end of the listener.
+	answers bool
 	// sameUser says that files may be passed to the other side.
 	sameUser bool
 	// Until is when the other side ends the connection.
@@ -79,6 +85,7 @@ func (c *Conn) Abort() {
 		_ = t.SetLinger(0) // fails only when it is closed already
 	}
 	_ = raw.Close() // a second time, perhaps
+	c.abort()
 }
 
 // raw is the connection below TLS. Where a third machine passes it on, that is TLS within TLS.
@@ -110,7 +117,8 @@ func (c *Conn) Silent() (time.Duration, bool) {
 }
 
 func newConn(c net.Conn, until time.Time) *Conn {
-	return &Conn{Conn: c, in: bufio.NewReaderSize(c, 8<<10), Until: until, sameUser: sameUser(c)}
+	ctx, abort := context.WithCancel(context.Background())
+	return &Conn{Conn: c, in: bufio.NewReaderSize(c, 8<<10), Until: until, sameUser: sameUser(c), aborted: ctx.Done(), abort: abort}
 }
 
 // Send writes a frame. The payload goes as it is, without a copy.
@@ -124,7 +132,7 @@ func (c *Conn) Send(f Frame) error {
 		return err
 	}
 	if t, ok := c.raw().(*net.TCPConn); ok && len(f.Payload) >= bulkBytes {
-		outward.sending(t)
+		return outward.write(c, t, b, f.Payload)
 	}
 	both := net.Buffers{b, f.Payload}
 	_, err = both.WriteTo(c.Conn)

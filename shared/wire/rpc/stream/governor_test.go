@@ -22,7 +22,7 @@ type sender struct {
 	due     time.Duration
 	arrived float64 // since the last step
 	total   float64
-	busy    time.Duration // since the last step
+	lasted  time.Duration // since the last step
 	// rest is how long it pauses after each block; left of the present one are still to be sent.
 	rest, wakes time.Duration
 	left        float64
@@ -30,14 +30,13 @@ type sender struct {
 
 // offer is how many bytes a sender puts on the line in a time.
 func (s *sender) offer(now, delay, tick time.Duration) float64 {
-	if now < s.wakes {
+	if s.lasted += tick; now < s.wakes {
 		return 0
 	}
 	speed := s.window / (s.base + delay).Seconds()
 	if s.rate > 0 {
 		speed = min(speed, s.rate)
 	}
-	s.busy += tick
 	if s.rest == 0 {
 		return speed * tick.Seconds()
 	}
@@ -73,9 +72,9 @@ func (p pipe) play(senders []*sender, lasts time.Duration, noise func() time.Dur
 			got := out * offered[i] / max(sum, 1)
 			s.arrived, s.total, s.window = s.arrived+got, s.total+got, s.window+got*10*segment/s.window
 			if t >= s.due && !s.free {
-				r := reading{rtt: s.base + delay + noise(), least: s.base, arrived: int64(s.arrived), busy: s.busy, hungry: t >= s.wakes}
+				r := reading{rtt: s.base + delay + noise(), least: s.base, arrived: int64(s.arrived), lasted: s.lasted, hungry: t >= s.wakes}
 				s.due = t + s.step(time.Unix(0, int64(t)), r, 15*time.Millisecond)
-				s.arrived, s.busy = 0, 0
+				s.arrived, s.lasted = 0, 0
 			}
 		}
 		if t > lasts/4 {

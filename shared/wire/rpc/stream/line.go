@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// bulkBytes is the least payload that is worth governing: others leave the line before
-// anything could be found out.
-const bulkBytes = 64 << 10
-
-// packetBytes are what a packet usually carries.
-const packetBytes = 1448
+const (
+	// bulkBytes is the least payload that is worth governing.
+	bulkBytes = 8 << 10
+	// packetBytes are what a packet usually carries.
+	packetBytes = 1448
+)
 
 // lines are the ways to other machines. They belong to the process as a whole, however
 // many connections it has, since these wait in the same buffer.
@@ -33,41 +33,86 @@ type line struct {
 	governor governor               // guarded by mu
 	flows    map[*net.TCPConn]*flow // guarded by mu
 	looked   time.Time              // when the flows were last looked at; guarded by mu
+	hungry   bool                   // something was left to send then; guarded by mu
 	used     time.Time              // guarded by mu
+	free     time.Time              // when the next slice is due; guarded by mu
+	writers  []*writer              // in the order of their arrival; guarded by mu
+	granting bool                   // grant comes back; guarded by mu
 }
 
 // flow is a connection that has something to send. Guarded by line.mu.
 type flow struct {
-	acked int64         // what had arrived at the last look
-	busy  time.Duration // for how long something had been on its way until then
-	rate  float64       // to which it is limited; 0: not at all
-	seen  bool          // it was looked at since it began to send
+	acked   int64 // what had arrived at the last look
+	packet  int   // bytes in a packet
+	request bool  // it carries requests, not answers
+	writing bool  // not all is with the kernel yet
+	limits  limits
 }
 
-// sending has a connection governed until what is sent on it has arrived.
-func (l *lines) sending(c *net.TCPConn) {
+// limits are what the kernel keeps a connection to. The zero value limits nothing.
+type limits struct {
+	rate   float64 // bytes a second
+	unsent int     // bytes that may wait to be sent
+}
+
+// write writes a frame to a connection that rests on c, at the rate of the line that c is on.
+func (l *lines) write(s *Conn, c *net.TCPConn, head, payload []byte) error {
+	w := s.Conn
+	to, f := l.begin(c, !s.answers)
+	if f == nil {
+		_, err := (&net.Buffers{head, payload}).WriteTo(w)
+		return err
+	}
+	defer to.end(f)
+	if _, err := w.Write(head); err != nil {
+		return err
+	}
+	for len(payload) > 0 {
+		n, err := to.await(f, len(payload), s.aborted)
+		if err == nil {
+			_, err = w.Write(payload[:n])
+		}
+		if err != nil {
+			return err
+		}
+		payload = payload[n:]
+	}
+	return nil
+}
+
+// begin has a connection governed until what is written to it has arrived. There is no flow within
+// a site, nor where the kernel does not tell; otherwise end must follow.
+func (l *lines) begin(c *net.TCPConn, request bool) (*line, *flow) {
 	remote, ok := c.RemoteAddr().(*net.TCPAddr)
 	if !ok || remote.IP.IsLoopback() {
-		return
+		return nil, nil
+	}
+	s, ok := look(c)
+	if !ok || s.least < nearby {
+		return nil, nil
 	}
 	to := l.line(remote.AddrPort().Addr().Unmap())
 	to.mu.Lock()
 	defer to.mu.Unlock()
 	to.used = time.Now()
-	if f := to.flows[c]; f != nil {
-		f.seen = false
-		return
-	}
-	s, ok := look(c)
-	if !ok {
-		return
-	}
 	if len(to.flows) == 0 {
-		to.looked = time.Now()
-		time.AfterFunc(shortestStep, to.step)
+		to.looked, to.hungry = to.used, false
+		time.AfterFunc(firstStep, to.step)
 	}
-	to.flows[c] = &flow{acked: s.acked, busy: s.busy}
-	to.share(len(to.flows))
+	f := to.flows[c]
+	if f == nil {
+		f = &flow{request: request, acked: s.acked, packet: max(s.packet, 2*recordRoom)}
+		to.flows[c] = f
+	}
+	f.writing = true
+	f.limit(c, to.limits())
+	return to, f
+}
+
+func (l *line) end(f *flow) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f.writing = false
 }
 
 func (l *lines) line(addr netip.Addr) *line {
@@ -93,7 +138,7 @@ func (l *lines) allowed(base time.Duration) time.Duration {
 		l.nearest.Store(int64(base))
 		nearest = base
 	}
-	return min(max(nearest/2, leastAllowed), mostAllowed)
+	return min(max(nearest*2/5, leastAllowed), mostAllowed)
 }
 
 // forgotten reports whether what is known of the line is too old to be of use.
@@ -108,9 +153,9 @@ type sight struct {
 	rtt, least time.Duration
 	heard      time.Duration // since the other side last confirmed something
 	acked      int64
-	busy       time.Duration // for how long something was on its way, so far
-	unsent     bool          // not all was sent yet
-	open       bool          // not all has arrived yet
+	packet     int  // bytes in a packet
+	unsent     bool // not all was sent yet
+	open       bool // not all has arrived yet
 }
 
 // step looks at all flows, has the governor decide, and comes back until nothing is on its
@@ -119,59 +164,50 @@ func (l *line) step() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	took := now.Sub(l.looked)
-	l.looked = now
-	var r reading
-	hungry := 0
+	r, hungry, requests := reading{lasted: now.Sub(l.looked)}, false, false
 	for c, f := range l.flows {
 		s, ok := look(c)
 		if !ok {
 			delete(l.flows, c)
 			continue
 		}
-		if !s.open && f.seen {
+		if !s.open && !f.writing {
 			delete(l.flows, c)
-			f.limit(c, 0) // what it sends next may be small
+			f.limit(c, limits{}) // what it sends next may be small
 		}
-		f.seen = true
 		r.arrived += s.acked - f.acked
-		r.busy = max(r.busy, s.busy-f.busy)
-		f.acked, f.busy = s.acked, s.busy
-		if s.unsent {
-			hungry++
-		}
-		if s.heard <= took && (r.rtt == 0 || s.rtt < r.rtt) {
+		f.acked = s.acked
+		hungry, requests = hungry || s.unsent || f.writing, requests || f.request
+		if s.heard <= r.lasted && (r.rtt == 0 || s.rtt < r.rtt) {
 			r.rtt = s.rtt
 		}
 		if r.least == 0 || s.least < r.least {
 			r.least = s.least
 		}
 	}
+	r.hungry, l.hungry, l.looked = hungry && l.hungry, hungry, now
 	next := shortestStep
 	if r.rtt > 0 {
-		r.hungry = hungry > 0
-		if rate := l.governor.rate / float64(max(hungry, 1)); rate > 0 {
+		if rate := l.governor.rate; rate > 0 {
 			r.gap = time.Duration(1.5 * packetBytes / rate * float64(time.Second))
 		}
-		next = l.governor.step(now, r, outward.allowed(l.governor.base))
+		allowed := outward.allowed(l.governor.base)
+		if !requests {
+			allowed /= answersAllowed
+		}
+		next = l.governor.step(now, r, allowed)
+	}
+	for c, f := range l.flows {
+		f.limit(c, l.limits())
 	}
 	if len(l.flows) > 0 {
-		l.share(max(hungry, 1))
 		time.AfterFunc(next, l.step)
 	}
 }
 
-// share gives each flow its part of the rate. The caller holds mu.
-func (l *line) share(among int) {
-	rate := l.governor.rate / float64(among)
-	for c, f := range l.flows {
-		f.limit(c, rate)
-	}
-}
-
-func (f *flow) limit(c *net.TCPConn, rate float64) {
-	if f.rate != rate {
-		f.rate = rate
-		limit(c, rate)
+func (f *flow) limit(c *net.TCPConn, to limits) {
+	if f.limits != to {
+		f.limits = to
+		limit(c, to)
 	}
 }

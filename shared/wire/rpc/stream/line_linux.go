@@ -22,21 +22,24 @@ func look(c *net.TCPConn) (s sight, ok bool) {
 	return sight{
 		rtt: time.Duration(info.Rtt) * time.Microsecond, least: time.Duration(info.Min_rtt) * time.Microsecond,
 		heard: time.Duration(info.Last_ack_recv) * time.Millisecond,
-		acked: int64(info.Bytes_acked), busy: time.Duration(info.Busy_time) * time.Microsecond,
+		acked: int64(info.Bytes_acked), packet: int(info.Snd_mss),
 		unsent: info.Notsent_bytes > 0, open: info.Notsent_bytes > 0 || info.Unacked > 0,
 	}, true
 }
 
-// limit has the kernel send no more than rate bytes a second; 0: as many as it likes.
-func limit(c *net.TCPConn, rate float64) {
+// limit has the kernel keep a connection to limits.
+func limit(c *net.TCPConn, to limits) {
 	most := uint32(math.MaxUint32) // the kernel's word for no limit
-	if rate > 0 && rate < math.MaxUint32 {
-		most = uint32(rate)
+	if to.rate > 0 && to.rate < math.MaxUint32 {
+		most = uint32(to.rate)
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return // it is closed
 	}
 	// A kernel that cannot do this sends as it always did.
-	_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MAX_PACING_RATE, int(most)) })
+	_ = raw.Control(func(fd uintptr) {
+		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MAX_PACING_RATE, int(most))
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, to.unsent) // 0 is the system's default
+	})
 }

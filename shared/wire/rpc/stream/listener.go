@@ -210,7 +210,9 @@ func (l *Listener) serve(c net.Conn) {
 		return // a stranger is told nothing
 	}
 	if g := l.find(id); g != nil {
-		g.serve(newConn(greeted, g.until))
+		s := newConn(greeted, g.until)
+		s.answers = true
+		g.serve(s)
 	}
 }
 
