@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 
 	"hangar.example/hangar.git/services/blocks"
@@ -15,6 +16,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/door"
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -29,7 +31,7 @@ type guest struct {
 	c         *Config
 	g         *lifecycle.Group
 	net       *machines.Network
-	log       *slog.Logger
+	t         *telemetry.Instance
 	lane      *rpc.Lane
 	zone      string
 	telemetry telemetry.Config
@@ -59,18 +61,20 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 			return err
 		}
 	}
+	s.t.Health.Register("ready", func(context.Context) error { return nil })
 	return s.announce(welcome, notice)
 }
 
 // connect returns once a NATS server of the cluster is reached.
-func (s *guest) connect(ctx context.Context) error {
-	t, err := telemetry.New(ctx, s.telemetry, "hangar", s.c.Version)
-	if err != nil {
+func (s *guest) connect(ctx context.Context) (err error) {
+	// The health checks of images and service managers ask at the address of the Admin API.
+	own := telemetry.Config{LogLevel: s.telemetry.LogLevel, LogFormat: s.telemetry.LogFormat, OpsAddr: s.c.Admin.Addr}
+	own.OpsTLSCert, own.OpsTLSKey = s.c.Admin.TLSCert, s.c.Admin.TLSKey
+	if s.t, err = process.Observe(s.g, own, "hangar", s.c.Version); err != nil {
 		return err
 	}
-	s.g.Defer("telemetry", t.Shutdown)
 	o := s.c.machine()
-	o.Log, s.log = t.Logger, t.Logger
+	o.Log = s.t.Logger
 	if s.net, err = machines.Open(o); err != nil {
 		return err
 	}
@@ -109,7 +113,12 @@ func (s *guest) insist(ctx context.Context, waiting string, step func() error) e
 func (s *guest) serve(service string, ops bool) error {
 	c, ready := s.c, make(chan struct{})
 	first := sync.OnceFunc(func() { close(ready) })
-	p := process.Config{Zone: s.zone, Telemetry: s.telemetry, Ready: func(n nodeapi.Node) { s.serves(n); first() }}
+	p := process.Config{Zone: s.zone, Telemetry: s.telemetry}
+	p.Ready = func(n nodeapi.Node, health *telemetry.Health) {
+		s.t.Health.Register(service, func(ctx context.Context) error { return verdict(health.Check(ctx)) })
+		s.serves(n)
+		first()
+	}
 	p.NATS.Adapt = func(o *rpc.Options) {
 		o.Lane = s.lane
 		door.Through(s.net, service, o)
@@ -128,6 +137,25 @@ func (s *guest) serve(service string, ops bool) error {
 	}, ready)
 }
 
+// verdict sums up the health of one service as a check of the whole machine.
+func verdict(r telemetry.Report) error {
+	if r.OK() {
+		return nil
+	}
+	var wrong []string
+	for name, state := range r.Checks {
+		if state != "ok" {
+			wrong = append(wrong, name+": "+state)
+		}
+	}
+	slices.Sort(wrong)
+	kind := fault.Unavailable
+	if r.Serves() {
+		kind = fault.StorageFull
+	}
+	return fault.New(kind, "%s", strings.Join(wrong, "; "))
+}
+
 // serves notes a node that has begun to serve. A metadata node whose rows are lost does so again,
 // under a new id.
 func (s *guest) serves(n nodeapi.Node) {
@@ -143,7 +171,7 @@ func (s *guest) serves(n nodeapi.Node) {
 		ids = append(ids, n.ID.String())
 	}
 	if err := s.net.Stores(ids); err != nil {
-		s.log.Warn("the cluster is not told which nodes are on this machine", "error", err)
+		s.t.Logger.Warn("the cluster is not told which nodes are on this machine", "error", err)
 	}
 }
 

@@ -178,6 +178,7 @@ func TestJoinTheDeployment(t *testing.T) {
 	d.run(program, hangar("layout", "apply", "--yes", "--wait")...)
 	d.says("data that others have too", 1, program, hangar("machine", "list")...)
 	before.check(t, there)
+	d.says("=healthy", 1, "docker", "inspect", "-f", "={{.State.Health.Status}}", attic.name)
 
 	zone := []string{"nats-1", "meta-1", "blocks-1"}
 	d.compose(append([]string{"kill"}, zone...)...)

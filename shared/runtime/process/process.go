@@ -32,7 +32,7 @@ type Config struct {
 	Telemetry telemetry.Config
 	Zone      string `env:"HANGAR_ZONE" desc:"Zone of this node. It is proposed for the layout, and nodes of the same zone are asked first"`
 	// Ready, unless nil, is called whenever the service has begun to serve.
-	Ready func(nodeapi.Node) `env:"-"`
+	Ready func(nodeapi.Node, *telemetry.Health) `env:"-"`
 }
 
 // NATS says how to reach the message broker.
@@ -83,8 +83,8 @@ type Process struct {
 
 	metrics  *Metrics
 	id       Identity
-	ready    func(nodeapi.Node) // may be nil
-	appeared func() error       // ends that it is said to start; nil once it serves
+	ready    func(nodeapi.Node, *telemetry.Health) // may be nil
+	appeared func() error                          // ends that it is said to start; nil once it serves
 }
 
 // Identity is who the process is.
@@ -286,7 +286,7 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	g.Go("feature level", func(ctx context.Context) error { return FollowLevel(ctx, p.Mirror) })
 	p.Telemetry.Health.Register("ready", func(context.Context) error { return nil })
 	if p.ready != nil {
-		p.ready(id.Node)
+		p.ready(id.Node, p.Telemetry.Health)
 	}
 	return nil
 }

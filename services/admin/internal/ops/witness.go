@@ -155,8 +155,8 @@ func (o *Ops) witnessWarnings(l *catalog.Layout) (warnings []string) {
 			continue
 		}
 		said[disk] = true
-		warnings = append(warnings, fmt.Sprintf("the witness in zone %s has %s of %s left: with a full disk there, writes fail while another zone is away",
-			zones[witness], bytesText(n.AvailableBytes), bytesText(n.TotalBytes)))
+		warnings = append(warnings, fmt.Sprintf("the witness in zone %s has %s of %s left, of which it keeps %s in reserve: with a full disk there, writes fail while another zone is away",
+			zones[witness], bytesText(n.AvailableBytes), bytesText(n.TotalBytes), bytesText(min(n.AvailableBytes, reserveBytes))))
 	}
 	return warnings
 }

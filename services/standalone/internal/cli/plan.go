@@ -275,7 +275,9 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 	}
 	p.Line("Lost:    ", lost)
 	p.Line("Risk:    ", oneIn(f.ObjectLoss), " that a given object is lost within a year, ", oneIn(f.AnyLoss), " that any is.")
-	p.Line("Repair:  ", span(f.Repair), " until a full disk that was replaced has its copies again, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")
+	if f.Lost.Nodes > 0 { // else no other copy is there to repair from
+		p.Line("Repair:  ", span(f.Repair), " until a full disk that was replaced has its copies again, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")
+	}
 	p.Line("Machine: ", onLabel(f.Needs.Memory), " of memory and ", cores(f.Needs.Cores), " for ", humanize.Comma(f.Needs.Objects), " objects, and ", onLabel(f.Needs.Metadata), " of its disks, an SSD if there is one, for finding them.")
 	if err := printGrowth(p, c, f); err != nil {
 		return err
