@@ -135,7 +135,10 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	attic.refused("type the command where hangar invite was typed", "status")
 	office.must("layout", "config", "--copies", "2")
 	office.must("layout", "apply", "--yes", "--wait")
-	attic.says(ctx, `"status":"ok"`, 1, "health", "http://127.0.0.1:3903/health") // as the image does
+	eventually(ctx, t, "the health check of the image", func() error {
+		_, err := attic.command("health", "http://127.0.0.1:3903/health")
+		return err
+	})
 	office.says(ctx, "data that others have too", 1, "machine", "list")
 	all.add(ctx, kiosk, "at the kiosk", 2<<20)
 	all.check(ctx, attic)

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -26,6 +29,8 @@ type Outlook struct {
 	// Takes is how long that takes, at Bandwidth bytes a second into each node.
 	Takes     time.Duration
 	Bandwidth int64
+	// LimitedBy is the zone whose limit makes it take longer than Bandwidth would; may be empty.
+	LimitedBy string
 }
 
 // Safety is what the copies of everything are good for.
@@ -77,8 +82,38 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 		}
 	}
 	out.Takes = time.Duration(float64(most) / float64(out.Bandwidth) * float64(time.Second))
+	if lines := o.View().Lines; lines != nil {
+		out.limit(p.Moves, slices.Concat(current.Roles, p.Layout.Roles), lines.Zones)
+	}
 	p.foretell()
 	return nil
+}
+
+// limit lengthens Takes to what the limits of zones allow. Of several roles of a node the last counts.
+func (o *Outlook) limit(moves []Move, roles []catalog.Role, lines map[string]allowance.Line) {
+	zones, sent, received := map[object.NodeID]string{}, map[string]int64{}, map[string]int64{}
+	for _, r := range roles {
+		zones[r.Node] = r.Zone
+	}
+	for _, m := range moves {
+		if from, to := zones[m.From], zones[m.To]; from != to {
+			sent[from], received[to] = sent[from]+m.Bytes, received[to]+m.Bytes
+		}
+	}
+	const century = 100 * 365 * 24 * time.Hour // fits a Duration
+	through := func(zone string, rate allowance.Rate, bytes int64) {
+		mean := rate.Mean(8 * o.Bandwidth)
+		if rate.IsZero() || mean == 0 {
+			return
+		}
+		if takes := time.Duration(min(8*float64(bytes)/mean, century.Seconds()) * float64(time.Second)); takes > o.Takes {
+			o.Takes, o.LimitedBy = takes, zone
+		}
+	}
+	for _, zone := range slices.Sorted(maps.Keys(lines)) {
+		through(zone, lines[zone].Send, sent[zone])
+		through(zone, lines[zone].Receive, received[zone])
+	}
 }
 
 // holdings are the bytes that storage nodes hold, as far as they say so in time.
@@ -184,7 +219,9 @@ func (p *LayoutPlan) foretell() {
 	}
 	p.say("")
 	p.say("space in use on all disks: about %s now, %s then", bytesText(o.StoredBefore), bytesText(o.StoredAfter))
-	if o.Copied > 0 {
+	if o.LimitedBy != "" {
+		p.say("to be copied while everything goes on: about %s, in %s within the limit of zone %s", bytesText(o.Copied), spanText(o.Takes), o.LimitedBy)
+	} else if o.Copied > 0 {
 		p.say("to be copied while everything goes on: about %s, in %s at %.0f Mbit/s into each node", bytesText(o.Copied), spanText(o.Takes), float64(o.Bandwidth)*8/1e6)
 	}
 }

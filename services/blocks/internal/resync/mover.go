@@ -32,6 +32,8 @@ const (
 	handOverEvery = 30 * time.Second
 )
 
+var errNotFollowed = fault.New(fault.Unavailable, "the layout is not followed yet")
+
 // Mover fills the partitions that the node came to hold and gives up those that
 // it left. It needs no order: which they are stands in the ring and in the
 // index, so it goes on by itself after a restart. Safe for concurrent use.
@@ -92,21 +94,33 @@ func (m *Mover) Transfer(_ context.Context, t nodeapi.Transfer) (nodeapi.Progres
 		m.skip = slices.Clone(t.Skip)
 	}
 	pr := nodeapi.Progress{Epoch: t.Epoch, Error: m.err}
+	unlisted := 0
 	for _, p := range t.Partitions {
 		if held, member := m.Store.Held(p); member && (ring.StandsBy(p, m.Self) || held.Complete && m.isSure(ring, p)) {
 			pr.Done = append(pr.Done, p)
-		}
-		if f := m.filled[p]; f != nil {
-			pr.Items += f.items
-			pr.ItemsTotal += f.total
-			pr.Bytes += f.bytes
-			pr.BytesTotal += f.totalBytes
+		} else if m.filled[p] == nil && !held.Complete {
+			unlisted++
 		}
 	}
+	m.sum(&pr, unlisted)
 	if len(pr.Done) < len(t.Partitions) {
 		m.Now()
 	}
 	return pr, nil
+}
+
+// sum adds up all partitions of the epoch, although an order names only those that are not done.
+// Partitions that are not listed yet count as average ones: hashes spread blocks evenly. The caller
+// holds mu.
+func (m *Mover) sum(pr *nodeapi.Progress, unlisted int) {
+	for _, f := range m.filled {
+		pr.Items, pr.ItemsTotal = pr.Items+f.items, pr.ItemsTotal+max(f.total, f.items)
+		pr.Bytes, pr.BytesTotal = pr.Bytes+f.bytes, pr.BytesTotal+max(f.totalBytes, f.bytes)
+	}
+	if listed := int64(len(m.filled)); listed > 0 {
+		pr.ItemsTotal += pr.ItemsTotal * int64(unlisted) / listed
+		pr.BytesTotal += pr.BytesTotal * int64(unlisted) / listed
+	}
 }
 
 // isSure reports whether nothing of a partition is lost with the nodes that leave it. Where
@@ -157,6 +171,8 @@ func (m *Mover) run(ctx context.Context) error {
 		m.work.Busy()
 		err := m.Pass(ctx)
 		m.work.Idle()
+		// The store learns of a new ring a moment after the mover: only a lasting lag is a failure.
+		early := errors.Is(err, errNotFollowed) && retry == minMoveRetry
 		wait := m.Interval
 		if witness, _ := m.Ring().FinalWitness(); witness == m.Self {
 			wait = min(wait, handOverEvery)
@@ -166,7 +182,9 @@ func (m *Mover) run(ctx context.Context) error {
 		} else {
 			retry = minMoveRetry
 		}
-		m.note(ctx, err)
+		if !early {
+			m.note(ctx, err)
+		}
 		t := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
@@ -198,6 +216,13 @@ func (m *Mover) note(ctx context.Context, err error) {
 	m.work.Result(err)
 }
 
+// succeeded forgets the error of the pass before: this pass may take days.
+func (m *Mover) succeeded() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.err = ""
+}
+
 // Pass tries once to fill what is incomplete and to give up what is foreign.
 // The error says what is left to be done.
 func (m *Mover) Pass(ctx context.Context) error {
@@ -221,11 +246,13 @@ func (m *Mover) Pass(ctx context.Context) error {
 			continue
 		}
 		g.Go(func() error {
-			err := fault.New(fault.Unavailable, "the layout is not followed yet")
+			err := errNotFollowed
 			if follows && held.Since == since {
 				err = m.fill(ctx, ring, p, since, complete)
 			}
-			if err != nil {
+			if err == nil {
+				m.succeeded()
+			} else {
 				mu.Lock()
 				errs = append(errs, fault.Wrap(fault.KindOf(err), err, "filling partition %d", p))
 				mu.Unlock()
