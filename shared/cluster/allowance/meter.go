@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/object"
@@ -35,7 +36,8 @@ type Options struct {
 
 // Meter is what the background work of one node goes through. Safe for concurrent use.
 type Meter struct {
-	o Options
+	o     Options
+	waits atomic.Int64
 
 	mu       sync.Mutex
 	accounts map[string]*account // by name, see side; guarded by mu
@@ -107,6 +109,7 @@ func (m *Meter) Turn(ctx context.Context, from, to object.NodeID, bytes int64) (
 		if wait == 0 {
 			return end, nil
 		}
+		m.waits.Add(1)
 		timer := time.NewTimer(wait)
 		select {
 		case <-timer.C:
@@ -116,6 +119,9 @@ func (m *Meter) Turn(ctx context.Context, from, to object.NodeID, bytes int64) (
 		}
 	}
 }
+
+// Waits counts how often work has had to wait for its turn.
+func (m *Meter) Waits() int64 { return m.waits.Load() }
 
 // try books bytes on all accounts of the way, or says how long it has to wait.
 func (m *Meter) try(from, to object.NodeID, bytes int64) (wait time.Duration, end func()) {

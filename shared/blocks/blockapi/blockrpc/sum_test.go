@@ -1,0 +1,40 @@
+package blockrpc
+
+import (
+	"context"
+	"testing"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc"
+)
+
+// earlierPeer answers questions for digests as versions without Sum do.
+type earlierPeer struct{ rpc.Caller }
+
+func (earlierPeer) Call(_ context.Context, _ rpc.Target, m rpc.Message) (rpc.Message, error) {
+	var w blockpb.DigestRequest
+	if err := unmarshal(m.Head, &w); err != nil {
+		return rpc.Message{}, err
+	}
+	if _, err := spanFromWire(w.GetSpan()); err != nil {
+		return rpc.Message{}, err
+	}
+	head, err := marshal(&blockpb.DigestAnswer{Complete: true})
+	return rpc.Message{Head: head}, err
+}
+
+// TestAnEarlierNodeHasNoSum: its answer is about another span, and must not pass for an empty node.
+func TestAnEarlierNodeHasNoSum(t *testing.T) {
+	c, err := NewClient(earlierPeer{}, func() *layout.Ring { return nil }, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.At(object.NewNodeID()).Sum(t.Context(), blockapi.Partitions{0xff}); !fault.Is(err, fault.NotImplemented) {
+		t.Error(err)
+	}
+}
