@@ -124,7 +124,8 @@ func (c *Conn) bulk(ctx context.Context, t Target, m Message, each func(Answer) 
 		return err
 	}
 	a, carried := Answer{}, false
-	if o := c.outlet(t); o.ready(ctx, t.Direct) {
+	heavy := t.Direct == 0 && t.Silence > 0 && len(m.Payload) >= heavyBytes
+	if o := c.outlet(t); o.ready(ctx, t.Direct) || heavy && o.invited(ctx) {
 		a, carried = o.call(ctx, t, m)
 	}
 	if !carried && t.Direct > 0 {
@@ -136,6 +137,9 @@ func (c *Conn) bulk(ctx context.Context, t Target, m Message, each func(Answer) 
 		}
 		each(a)
 		return nil
+	}
+	if err := ctx.Err(); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.Bulk)
 	defer cancel()

@@ -27,6 +27,8 @@ const (
 	firstWait = time.Second
 	// renewalWait is the same for a way that has worked, and whose invitation has ended.
 	renewalWait = 5 * time.Second
+	// heavyBytes are the least payload that waits for an invitation for as long as that takes.
+	heavyBytes = 256 << 10
 	// The wait before an endpoint that cannot be reached directly is tried again,
 	// doubled each time.
 	firstPause, lastPause = time.Second, 2 * time.Minute
@@ -77,8 +79,10 @@ type outlet struct {
 	next  time.Time          // when to ask again; guarded by mu
 	pause time.Duration      // after the next failure; guarded by mu
 	busy  bool               // asking; guarded by mu
-	why   error              // why not directly; guarded by mu
-	shut  bool               // nothing is kept any more; guarded by mu
+	// inviting says that the node has yet to answer; guarded by mu.
+	inviting bool
+	why      error // why not directly; guarded by mu
+	shut     bool  // nothing is kept any more; guarded by mu
 }
 
 // outlet is the way to the only node of t.
@@ -143,6 +147,22 @@ func (o *outlet) ready(ctx context.Context, most time.Duration) bool {
 	return o.open()
 }
 
+// invited is ready for a block, after the wait of ready. While the node has not answered the small
+// request for an invitation, it hangs or its line is full: a block over NATS would fill a line in vain.
+func (o *outlet) invited(ctx context.Context) bool {
+	o.mu.Lock()
+	tried, inviting := o.tried, o.inviting
+	o.mu.Unlock()
+	if !inviting {
+		return false
+	}
+	select {
+	case <-tried:
+	case <-ctx.Done():
+	}
+	return o.open()
+}
+
 // open reports whether requests may go directly. Now and then it has that tried.
 func (o *outlet) open() bool {
 	o.mu.Lock()
@@ -174,7 +194,9 @@ func (o *outlet) ask() {
 	ctx, cancel := context.WithTimeout(o.conn.ctx, askTimeout)
 	defer cancel()
 	began := time.Now()
+	o.setInviting(true)
 	v, err := o.invitation(ctx)
+	o.setInviting(false)
 	var s *stream.Conn
 	if err == nil {
 		s, err = o.dial(ctx, v, began)
@@ -204,6 +226,12 @@ func (o *outlet) ask() {
 	default:
 		o.idle = append(o.idle, s)
 	}
+}
+
+func (o *outlet) setInviting(is bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.inviting = is
 }
 
 // fail notes why requests have to go over NATS for now. The caller holds mu.
