@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/object"
@@ -14,10 +15,10 @@ import (
 )
 
 const (
-	// offerStands is how long the other targets of a bucket wait for a target to take a page of
-	// common notes. A target that needs longer is offered nothing for slowFor: its events go
-	// through its own outbox.
-	offerStands, slowFor = 2 * time.Second, time.Minute
+	// offerStands is how long a target has to take a page of common notes. Once one target has
+	// taken its part, the others have as long again as that one took, and grace. A target that
+	// needs longer is offered nothing for slowFor: its events go through its own outbox.
+	offerStands, grace, slowFor = 2 * time.Second, 200 * time.Millisecond, time.Minute
 )
 
 // sorter empties the common outbox of a bucket, as long as the bucket has couriers. One
@@ -89,7 +90,7 @@ func (r *sorter) targets() (all []setting.Target) {
 func (r *sorter) pass(ctx context.Context) (sorted int, err error) {
 	for from := ""; ; {
 		r.s.mu.Lock()
-		p := &page{couriers: maps.Clone(r.couriers), sorted: make(chan struct{})}
+		p := &page{couriers: maps.Clone(r.couriers), overdue: make(chan struct{}), sorted: make(chan struct{})}
 		r.s.mu.Unlock()
 		n, next, err := r.common.Sort(ctx, from, p.offer)
 		close(p.sorted)
@@ -108,6 +109,9 @@ func (r *sorter) pass(ctx context.Context) (sorted int, err error) {
 type page struct {
 	couriers map[string]*courier
 	drafts   events.Drafts
+	// overdue is closed when the targets that lag behind the first have had their time.
+	first   sync.Once
+	overdue chan struct{}
 	// sorted is closed once the events that targets have not taken are in their own outboxes.
 	sorted chan struct{}
 }
@@ -118,11 +122,14 @@ func (p *page) offer(ctx context.Context, reader string, entries []outbox.Entry)
 	if c == nil {
 		return entries
 	}
+	began := time.Now()
 	if left = entries; !c.away.Load() {
 		left = c.offer(ctx, p, entries)
 	}
 	if len(left) > 0 {
 		c.handed.Store(true)
+	} else {
+		p.first.Do(func() { time.AfterFunc(time.Since(began)+grace, func() { close(p.overdue) }) })
 	}
 	return left
 }
@@ -143,14 +150,18 @@ func (c *courier) offer(ctx context.Context, p *page, entries []outbox.Entry) (l
 	defer cancel()
 	select {
 	case c.offers <- o:
+	case <-p.overdue:
+		return entries
 	case <-ctx.Done():
 		return entries
 	}
 	select {
 	case <-o.ended:
+		return o.withdraw()
+	case <-p.overdue:
 	case <-ctx.Done():
-		c.away.Store(true) // until the courier rests again
 	}
+	c.away.Store(true) // until the courier rests again
 	return o.withdraw()
 }
 
