@@ -85,7 +85,7 @@ func newAudience() *audience {
 			setting.Notification{ID: `"` + name, ARN: "arn:" + form + ":sqs::" + name + ":webhook", Events: []string{"s3:ObjectRemoved:*"}})
 		return l
 	}
-	a.quick, a.slow, a.dead = add("quick", "hangar", 0), add("slow", "minio", grace*3/4), add("dead", "hangar", 1000*time.Hour)
+	a.quick, a.slow, a.dead = add("quick", "hangar", 0), add("slow", "minio", 150*time.Millisecond), add("dead", "hangar", 1000*time.Hour)
 	view := new(control.View)
 	view.Cluster.Level = feature.Replicas
 	a.Sender = New(Options{
@@ -146,7 +146,7 @@ func TestTargetsWaitForNoOther(t *testing.T) {
 			if n := a.quick.count(t); n != round*objects {
 				t.Fatalf("in round %d the quick target has heard %d events", round, n)
 			}
-			time.Sleep(grace + gathering(2*objects))
+			time.Sleep(500 * time.Millisecond) // the slow target needs a second for a round
 		}
 		time.Sleep(time.Hour)
 		if n := a.slow.count(t); n != rounds*objects || a.backlog(t, "slow")+a.backlog(t, "quick") != 0 || a.backlog(t, "dead") != rounds*objects {
