@@ -170,13 +170,3 @@ func printTold(all []*told) error {
 	}
 	return out.Flush()
 }
-
-// printBeside prints what each server did, and its ratio to the first.
-func printBeside(w workload, sides []*side, results []load.Result) error {
-	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(out, header)
-	for i, s := range sides {
-		w.row(out, s.name, results[i], results[0])
-	}
-	return out.Flush()
-}
