@@ -210,6 +210,27 @@ func TestGuestsOfOneService(t *testing.T) {
 	all.check(ctx, office)
 }
 
+// TestAWitnessJoinsSeparateProcesses: beside the office and a second home, a witness lets writes go on
+// without that home.
+func TestAWitnessJoinsSeparateProcesses(t *testing.T) {
+	if os.Getenv("HANGAR_LONG") == "" {
+		t.Skip("set HANGAR_LONG=1")
+	}
+	net, ctx := netns.New(t), testContext(t, 5*time.Minute)
+	c, all := newApart(t, net, 1), stored{}
+	office, attic, small := c.office, newHome(t, net, "attic"), newHome(t, net, "small")
+	all.add(ctx, office, "before", 3<<20)
+	attic.start(nil, attic.join(office)...)
+	small.start(nil, append(small.join(office), "--witness")...)
+	office.says(ctx, "2 and a witness (3 of metadata) instead of 1", 1, "layout", "preview")
+	office.must("layout", "apply", "--yes", "--wait")
+	attic.run.Kill()
+	all.add(ctx, office, "without the attic", 2<<20)
+	all.check(ctx, small)
+	office.says(ctx, "zone office gets no answer from attic", 1, "health") // and is not said to be cut off
+	c.keptToRights(attic, small)
+}
+
 // TestEveryChoiceOfServices: machines join a hangar server with each choice of --services.
 func TestEveryChoiceOfServices(t *testing.T) {
 	if os.Getenv("HANGAR_LONG") == "" {

@@ -31,12 +31,24 @@ type Zone struct {
 
 // Error is for people: see docs/operations/geo.md.
 func (o *Outage) Error() string {
+	return fmt.Sprintf("%s is cut off: no answer from %s. What is stored is safe, and requests work again once the line is back. Buckets with stale reads can be read meanwhile.",
+		o.Home, o.names())
+}
+
+// Report is Error for the status of a cluster. While another zone answers, most requests may work.
+func (o *Outage) Report() string {
+	if o.Alone {
+		return o.Error()
+	}
+	return fmt.Sprintf("zone %s gets no answer from %s; the other zones answer", o.Home, o.names())
+}
+
+func (o *Outage) names() string {
 	names := make([]string, len(o.Zones))
 	for i, z := range o.Zones {
 		names[i] = fmt.Sprintf("%s (since %s)", z.Name, z.Since.UTC().Format("2006-01-02 15:04:05 UTC"))
 	}
-	return fmt.Sprintf("%s is cut off: no answer from %s. What is stored is safe, and requests work again once the line is back. Buckets with stale reads can be read meanwhile.",
-		o.Home, strings.Join(names, " and "))
+	return strings.Join(names, " and ")
 }
 
 // Silent reports whether a zone does not answer. No outage has no such zone.

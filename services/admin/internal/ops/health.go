@@ -60,7 +60,7 @@ func (o *Ops) Health() Health {
 	h.Wrong = append(o.wrong(), o.unmounted(v.Layout)...)
 	out := o.outages.Now()
 	if out != nil {
-		h.Wrong = append(h.Wrong, out.Error())
+		h.Wrong = append(h.Wrong, out.Report())
 	}
 	known := map[object.NodeID]bool{}
 	for _, n := range o.fleet.Nodes() {
