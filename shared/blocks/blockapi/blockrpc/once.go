@@ -35,6 +35,9 @@ const (
 	// turnLasts is how long blocks keep going to the same zone, and turnRests after how long
 	// without a block they need not.
 	turnLasts, turnRests = 30 * time.Second, time.Second
+	// worthChanging is how many times quicker another zone has to be to take over while blocks are
+	// on their way: for a while both zones share the line.
+	worthChanging = 2
 	// words is how often a node is told where a block is before it hears only that it
 	// missed something.
 	words = 3
@@ -84,6 +87,8 @@ func (h *health) before(a, b object.NodeID) int {
 		switch r := h.record(n); {
 		case n == h.turn.node && h.turn.lasts(r):
 			return -1
+		case n == h.turn.node && r.rate > 0 && r.flying > 0:
+			return time.Duration(float64(time.Hour) / r.rate / worthChanging)
 		case r.rate > 0:
 			return time.Duration(float64(time.Hour) / r.rate)
 		}
