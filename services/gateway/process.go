@@ -27,7 +27,7 @@ type ProcessConfig struct {
 func (c *ProcessConfig) Validate() error { return c.Gateway.Validate() }
 
 // mostMemory is what the Go runtime of such a process stays below, if it can.
-const mostMemory = 160 << 20
+const mostMemory = 208 << 20
 
 // RunProcess runs a gateway as a process of its own, connected to the cluster's
 // NATS servers, until ctx ends.
