@@ -168,7 +168,7 @@ func TestJoinedHomes(t *testing.T) {
 }
 
 // joinedIdle: the pulses are 210 bytes a second, and the heartbeats that they stand for would be
-// 2,000 and more. For a minute or so after a change there is more: see BenchmarkIdleHome.
+// 2,000 and more. For a while after a change there is more: see BenchmarkIdleHome.
 func joinedIdle(t *testing.T, h *homes) {
 	if os.Getenv("HANGAR_LONG") == "" {
 		t.Skip("it takes a minute or more: set HANGAR_LONG=1")

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
-	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/layout"
 )
