@@ -112,11 +112,11 @@ type Deps struct {
 	Now func() time.Time
 }
 
-// Machines are those of a cluster of several hangar server, Machine is one of them.
-type (
-	Machines = ops.Machines
-	Machine  = ops.Machine
-)
+// Machines are those that hangar join has brought into the cluster.
+type Machines = ops.Machines
+
+// Machine is one of Machines.
+type Machine = ops.Machine
 
 // BootstrapInput is what a cluster starts with.
 type BootstrapInput = ops.BootstrapInput

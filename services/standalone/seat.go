@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/machines"
@@ -33,13 +34,17 @@ func (k *keeper) take(_ context.Context, c net.Conn) {
 	_ = json.NewEncoder(c).Encode(word) // who has left asks again
 }
 
-// prepare starts the server of a seat to come, with nothing in it.
+// prepare starts the server of a seat to come, with nothing in it. A machine that is not of the seat
+// only stops what an earlier attempt has left.
 func (k *keeper) prepare(seat machines.Seat) error {
 	now := k.seat().Edition
-	if seat.Edition <= now || !seat.Has(k.net.Self()) {
+	if seat.Edition <= now {
 		return fmt.Errorf("seat %d is none to come", seat.Edition)
 	}
 	k.drop(func(edition uint64) bool { return edition > now }) // an earlier attempt
+	if !seat.Has(k.net.Self()) {
+		return nil
+	}
 	if err := os.RemoveAll(k.folder(seat.Edition)); err != nil {
 		return err
 	}
@@ -109,6 +114,7 @@ func (k *keeper) fill(on []machines.ID) []machines.ID {
 func (k *keeper) spread(ctx context.Context, next machines.Seat) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
+	k.dismiss(ctx, next)
 	words := make(chan error, len(next.On))
 	for _, id := range next.On {
 		go func() {
@@ -150,6 +156,20 @@ func (k *keeper) spread(ctx context.Context, next machines.Seat) (err error) {
 	defer k.mu.Unlock()
 	k.moving, k.moved = false, time.Now()
 	return err
+}
+
+// dismiss has the machines that are not of a seat to come stop their servers of earlier attempts.
+// Where machines share a host, such a server holds the addresses of the routes.
+func (k *keeper) dismiss(ctx context.Context, next machines.Seat) {
+	ctx, cancel := context.WithTimeout(ctx, keepersTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, m := range k.net.Machines() {
+		if !next.Has(m.ID) && m.ID != k.net.Self() && k.net.Linked(m.ID) {
+			asking.Go(func() { _ = k.ask(ctx, m.ID, next) }) // a server that stays is not let in: see carrier
+		}
+	}
+	asking.Wait()
 }
 
 // open makes the store of a seat to come, whose servers run. end is to be called after its use.

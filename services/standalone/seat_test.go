@@ -2,6 +2,7 @@ package standalone
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"runtime"
 	"slices"
@@ -45,6 +46,33 @@ func newKeepers(ctx context.Context, t *testing.T, n int) (all []*keeper) {
 	return all
 }
 
+func seatOn(on ...*keeper) machines.Seat {
+	seat := machines.Seat{Edition: first + 1}
+	for _, k := range on {
+		seat.On = append(seat.On, k.net.Self())
+	}
+	return seat
+}
+
+// TestAServerOfAFailedAttemptIsDismissed: the next attempt stops that server before it begins.
+func TestAServerOfAFailedAttemptIsDismissed(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	all := newKeepers(ctx, t, 2)
+	left := all[1]
+	left.net.Serve(seatPort, left.take)
+	must(t, left.prepare(seatOn(left)))
+	must(t, birth.Poll(ctx, func() error { // until the two are linked
+		all[0].dismiss(ctx, seatOn(all[0]))
+		left.mu.Lock()
+		defer left.mu.Unlock()
+		if len(left.brokers) > 0 {
+			return errors.New("the server still runs")
+		}
+		return nil
+	}))
+}
+
 // TestAServerOfAFailedAttemptStaysOut: an attempt to move the control state has failed, and left a
 // NATS server on a machine that the next attempt does not choose. That server is stopped once the
 // state has moved. So it must not get a vote or one of the three copies.
@@ -55,13 +83,6 @@ func TestAServerOfAFailedAttemptStaysOut(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	all := newKeepers(ctx, t, 4)
-	seatOn := func(on ...*keeper) machines.Seat {
-		seat := machines.Seat{Edition: first + 1}
-		for _, k := range on {
-			seat.On = append(seat.On, k.net.Self())
-		}
-		return seat
-	}
 	chosen, left := all[:3], all[3]
 	next := seatOn(chosen...)
 	for _, k := range chosen {

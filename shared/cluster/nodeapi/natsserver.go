@@ -6,6 +6,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
+
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // ServiceNATS is the Service of a NATS server among the nodes that List returns. It
@@ -19,7 +21,9 @@ const natsServerName = "nats-server-of-hangar"
 // RegisterNATS makes a NATS server visible to List, until stop is called or the connection
 // closes. status says how the server fares; it must not wait.
 func RegisterNATS(nc *nats.Conn, self Node, status func() Status) (stop func() error, err error) {
-	self.Service = ServiceNATS
+	if self.Service = ServiceNATS; self.ID.IsZero() {
+		self.ID = object.NewNodeID()
+	}
 	info, err := json.Marshal(self)
 	if err != nil {
 		return nil, fmt.Errorf("describing this server: %w", err)
