@@ -6,26 +6,41 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 )
 
-// leastGarbage is how much may be allocated between two collections at least.
-const leastGarbage = 10 << 20
+// Between two collections a process may at least allocate leastGarbage, and go on for leastPause.
+const (
+	leastGarbage = 10 << 20
+	leastPause   = 500 * time.Millisecond
+)
 
-// paceCollector sets the collector's percentage after each collection until ctx ends, unless
-// GOGC does. Go lets the heap double, but most of this heap are blocks and tables without
-// pointers: a collection does not read them, so they are no reason to collect less often.
-func paceCollector(ctx context.Context) {
+// pacer sets the collector's percentage after each collection. Go lets the heap double, but most
+// of this heap are blocks and tables without pointers: a collection does not read them, so they are
+// no reason to collect less often.
+type pacer struct {
+	// At the last collection:
+	at        time.Time
+	allocated uint64
+}
+
+// pace goes on until ctx ends, and does nothing if GOGC is set.
+func (p *pacer) pace(ctx context.Context) {
 	if os.Getenv("GOGC") != "" || ctx.Err() != nil {
 		return
 	}
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heap)
-	debug.SetGCPercent(garbagePercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()))
-	runtime.AddCleanup(new(*int), paceCollector, ctx) // which the next collection finds dead
+	live, scanned, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()
+	perSecond := float64(allocated-p.allocated) / max(time.Since(p.at), time.Millisecond).Seconds()
+	p.at, p.allocated = time.Now(), allocated
+	debug.SetGCPercent(garbagePercent(live, scanned, perSecond))
+	runtime.AddCleanup(new(*int), p.pace, ctx) // which the next collection finds dead
 }
 
-// garbagePercent allows twice as much garbage as a collection has to read, and never more than
-// Go's default does.
-func garbagePercent(live, scanned uint64) int {
-	return int(min(max(100*max(2*scanned, leastGarbage)/max(live, 1), 1), 100))
+// garbagePercent allows twice as much garbage as a collection has to read, more to a process that
+// allocates quickly, and never more than Go's default does.
+func garbagePercent(live, scanned uint64, perSecond float64) int {
+	garbage := max(2*scanned, leastGarbage, uint64(perSecond*leastPause.Seconds()))
+	return int(min(max(100*garbage/max(live, 1), 1), 100))
 }

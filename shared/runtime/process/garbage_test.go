@@ -6,16 +6,18 @@ func TestGarbagePercent(t *testing.T) {
 	const mib = 1 << 20
 	for name, c := range map[string]struct {
 		live, scanned uint64
+		perSecond     float64
 		want          int
 	}{
-		"before the first collection": {0, 0, 100},
-		"a small heap":                {4 * mib, 3 * mib, 100},
-		"mostly blocks":               {100 * mib, 4 * mib, 10},
-		"blocks and many requests":    {100 * mib, 20 * mib, 40},
-		"a million buckets":           {500 * mib, 400 * mib, 100},
-		"an enormous cache":           {4000 * mib, 4 * mib, 1},
+		"before the first collection": {0, 0, 0, 100},
+		"a small heap":                {4 * mib, 3 * mib, mib, 100},
+		"mostly blocks":               {100 * mib, 4 * mib, 10 * mib, 10},
+		"many small requests":         {100 * mib, 4 * mib, 140 * mib, 70},
+		"blocks and many requests":    {100 * mib, 20 * mib, mib, 40},
+		"a million buckets":           {500 * mib, 400 * mib, mib, 100},
+		"an enormous cache":           {4000 * mib, 4 * mib, mib, 1},
 	} {
-		if got := garbagePercent(c.live, c.scanned); got != c.want {
+		if got := garbagePercent(c.live, c.scanned, c.perSecond); got != c.want {
 			t.Errorf("%s: %d %%, want %d", name, got, c.want)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 // SaveMemory keeps the memory of the process close to what the process needs, until ctx ends:
 // garbage is collected sooner, and a process that has come to rest gives back what the work took.
 func SaveMemory(ctx context.Context) {
-	paceCollector(ctx)
+	new(pacer).pace(ctx)
 	go func() {
 		allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 		tick := time.NewTicker(looksAtRest)

@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/process"
 )
 
 var version = "dev" // set by the linker
@@ -17,6 +18,7 @@ var version = "dev" // set by the linker
 func main() {
 	version := lifecycle.Version(version)
 	lifecycle.Main(func(ctx context.Context) error {
+		process.SaveMemory(ctx)
 		root := cli.New(version, standalone.Commands(version))
 		if filepath.Base(os.Args[0]) == "minio" { // by a link or a copy of that name
 			root.SetArgs(append([]string{"minio"}, os.Args[1:]...))
