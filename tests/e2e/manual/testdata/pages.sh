@@ -397,6 +397,12 @@ homes() {
 	s3 PUT photos/cat.jpg 'a cat'
 	for zone in "${@:2}"; do join "$1" "$zone" "$(hangar invite | invitation)"; done
 	(($# > 2)) || return 0
+	# Buckets, keys and layout spread within seconds. No machine is to die in the midst of that.
+	local end=$((SECONDS + 120))
+	until (($(hangar machine list | grep -c 'buckets, keys and layout') == 3)); do
+		((SECONDS < end)) || return 1
+		sleep 0.2
+	done
 	hangar layout config --copies 3
 	hangar layout apply --yes --wait
 }
