@@ -2,43 +2,114 @@ package e2e
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestImportSaysWhatItDecrypts copies small, large and multipart objects out of a store that
-// encrypts, into a store that does not and into a store that does.
-func TestImportSaysWhatItDecrypts(t *testing.T) {
-	key := filepath.Join(t.TempDir(), "seal.key")
-	harness.Command(t, os.Environ(), harness.Bin(t, "hangar"), "seal", "key", "new", key)
-	source := harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key)
-	ctx, c, bucket := t.Context(), harness.SDK(source.S3), newBucket(t, source)
-	for name, size := range map[string]int{"small": 100, "large": 3 << 20} {
-		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &name, Body: bytes.NewReader(make([]byte, size))})
+// TestImportMadeUpETags copies from a store that encrypts with keys of a KMS: its ETags look
+// like an MD5 and are none. What has not changed since is not copied again.
+func TestImportMadeUpETags(t *testing.T) {
+	from, to := sharedServer(t), harness.Start(t)
+	ctx, bucket := testContext(t, 2*time.Minute), newBucket(t, from)
+	put := func(store *harness.Server, key, body string, ago time.Duration) {
+		at := time.Now().Add(-ago).UTC().Format(time.RFC3339Nano) // listings tell whole seconds
+		_, err := harness.SDK(store.S3).PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body)},
+			s3.WithAPIOptions(smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", at)))
 		must(t, err)
 	}
-	upload, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: aws.String("parts")})
-	must(t, err)
-	part, err := c.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: upload.Key, UploadId: upload.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("part")})
-	must(t, err)
-	_, err = c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: upload.Key, UploadId: upload.UploadId,
-		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{ETag: part.ETag, PartNumber: aws.Int32(1)}}}})
-	must(t, err)
+	put(from, "a", "first", 3*time.Hour)
+	put(from, "b", "first", 3*time.Hour)
+	source := sealing(t, from.S3)
+	for _, step := range []struct {
+		change *harness.Server
+		want   moved
+	}{
+		{nil, moved{Objects: 2, Copied: 2}},
+		{nil, moved{Objects: 2, AlreadyThere: 2}},
+		{from, moved{Objects: 2, Copied: 1, AlreadyThere: 1}},
+		{to, moved{Objects: 2, AlreadyThere: 1, ChangedInTarget: 1}},
+	} {
+		switch step.change {
+		case from:
+			put(from, "b", "other", 2*time.Hour)
+		case to:
+			hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--write")
+			put(to, "b", "third", time.Hour)
+		}
+		if got := moveFrom(t, source, to, 0, bucket, "--s3", to.S3); got != step.want {
+			t.Errorf("%+v, want %+v", got, step.want)
+		}
+	}
+}
 
-	const warning = "without the encryption that the source had: "
-	plain, sealed := harness.Start(t), harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key)
-	if out := hangarOn(t, plain, 0, "import", source.S3, bucket, "--s3", plain.S3); !strings.Contains(out, warning+"3 objects") {
-		t.Errorf("into a store without a key:\n%s", out)
+// TestImportBackToMadeUpETags copies to a store of that kind, small, large and in parts.
+func TestImportBackToMadeUpETags(t *testing.T) {
+	old, from := sharedServer(t), harness.Start(t)
+	ctx, bucket := testContext(t, 2*time.Minute), newBucket(t, old)
+	source, target := harness.SDK(from.S3), harness.SDK(old.S3)
+	_, err := source.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
+	must(t, err)
+	for key, size := range map[string]int{"large": 1 << 20, "small": 5} {
+		_, err = source.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(strings.Repeat("x", size))})
+		must(t, err)
 	}
-	if out := hangarOn(t, sealed, 0, "import", source.S3, bucket, "--s3", sealed.S3); strings.Contains(out, warning) {
-		t.Errorf("into a store with a key:\n%s", out)
+	parts := "parts"
+	up, err := source.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &parts})
+	must(t, err)
+	part, err := source.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: &parts, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("part")})
+	must(t, err)
+	_, err = source.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: &parts, UploadId: up.UploadId,
+		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag}}}})
+	must(t, err)
+	if got, want := moveFrom(t, sealing(t, old.S3), from, 0, bucket, "--s3", from.S3, "--back"), (moved{Objects: 3, Copied: 3}); got != want {
+		t.Errorf("%+v, want %+v", got, want)
 	}
+	for _, key := range []string{"large", "small", parts} {
+		_, err := target.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
+		must(t, err)
+	}
+}
+
+// sealing stands before a store and answers as one that encrypts with keys of a KMS.
+func sealing(t *testing.T, store string) string {
+	t.Helper()
+	at, err := url.Parse(store)
+	must(t, err)
+	tag := regexp.MustCompile(`("|&quot;)[0-9a-f]{32}`)
+	other := func(text []byte) []byte {
+		return tag.ReplaceAllFunc(text, func(s []byte) []byte { s = slices.Clone(s); slices.Reverse(s[len(s)-32:]); return s })
+	}
+	server := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(at); r.Out.Host = r.In.Host },
+		ModifyResponse: func(r *http.Response) error {
+			r.Header.Set("X-Amz-Server-Side-Encryption", "aws:kms")
+			if r.Request.URL.Query().Has("partNumber") {
+				return nil // the store behind has to know the part again
+			}
+			if tag := r.Header.Get("ETag"); tag != "" {
+				r.Header.Set("ETag", string(other([]byte(tag))))
+				return nil
+			}
+			text, err := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(other(text)))
+			return err
+		},
+	})
+	t.Cleanup(server.Close)
+	return server.URL
 }
