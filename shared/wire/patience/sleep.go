@@ -29,6 +29,14 @@ func Doze(ctx context.Context, d time.Duration, woken <-chan struct{}) {
 	}
 }
 
+// Wake fills a channel that has room for one signal, such as woken of Doze. It never waits.
+func Wake(woken chan<- struct{}) {
+	select {
+	case woken <- struct{}{}:
+	default:
+	}
+}
+
 // SleepAbout is Sleep for a time between a half and one and a half of d, so that processes
 // that failed together do not try again together.
 func SleepAbout(ctx context.Context, d time.Duration) error { return Sleep(ctx, d/2+rand.N(d)) }

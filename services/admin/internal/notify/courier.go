@@ -42,14 +42,6 @@ func gathering(found int) time.Duration {
 	return min(time.Duration(found-1)*perEvent, longestGathering)
 }
 
-// wake fills a channel that has room for one.
-func wake(woken chan<- struct{}) {
-	select {
-	case woken <- struct{}{}:
-	default:
-	}
-}
-
 // courier brings the events of a bucket to a target. One goroutine, but for what is guarded.
 type courier struct {
 	s *Sender

@@ -202,10 +202,10 @@ func (s *Sender) Wake(id object.BucketID) {
 	switch r := s.sorters[id]; {
 	case r == nil:
 	case common:
-		wake(r.woken)
+		patience.Wake(r.woken)
 	default:
 		for _, c := range r.couriers {
-			wake(c.woken)
+			patience.Wake(c.woken)
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (s *Sender) end(c *courier) bool {
 	delete(s.routes, c.Route)
 	if c.sorter != nil {
 		delete(c.sorter.couriers, c.Target.String())
-		wake(c.sorter.woken)
+		patience.Wake(c.sorter.woken)
 	}
 	return true
 }

@@ -96,7 +96,7 @@ func (r *sorter) pass(ctx context.Context) (sorted int, err error) {
 		close(p.sorted)
 		for _, c := range p.couriers {
 			if c.handed.Swap(false) {
-				wake(c.woken)
+				patience.Wake(c.woken)
 			}
 		}
 		if sorted, from = sorted+n, next; err != nil || from == "" {
@@ -187,9 +187,7 @@ func (c *courier) accept(ctx context.Context, o *offer) {
 	if free, err := c.queue.Free(ctx, o.entries); err == nil { // else all go into the own outbox
 		o.send(ctx, free)
 	}
-	o.mu.Lock()
-	late := o.withdrawn
-	o.mu.Unlock()
+	late := !o.stands()
 	close(o.ended)
 	if !late {
 		return

@@ -85,13 +85,6 @@ func newBucketLogs(o Options) *bucketLogs {
 	}
 }
 
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (b *bucketLogs) add(now time.Time, o *webapi.Outcome) {
 	began := now.Add(-o.Took).UTC()
 	lines, to := accessLines(b.o.View().Cluster.ID, began, o), destination{source: o.About.Bucket.ID, Logging: *o.About.Bucket.Logging}
@@ -108,12 +101,12 @@ func (b *bucketLogs) add(now time.Time, o *webapi.Outcome) {
 	if l == nil {
 		l = &logObject{destination: to, sourceName: o.About.BucketName, opened: time.Now()}
 		b.open[to] = l
-		wake(b.added)
+		patience.Wake(b.added)
 	}
 	if l.lines, b.waiting = append(l.lines, lines...), b.waiting+len(lines); len(l.lines) >= objectBytes || b.waiting >= maxWaiting/2 {
 		b.closed = append(b.closed, l)
 		delete(b.open, to)
-		wake(b.filled)
+		patience.Wake(b.filled)
 	}
 }
 
@@ -216,7 +209,7 @@ func (b *bucketLogs) run(ctx context.Context, put Put) error {
 		again := b.deliver(attempt, put, time.Now().Add(-b.o.DeliverAfter))
 		if cancel(); again { // the store gets a whole pause
 			patience.Doze(ctx, b.o.DeliverAfter, nil)
-			wake(b.filled)
+			patience.Wake(b.filled)
 		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTimeout)

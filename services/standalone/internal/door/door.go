@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -103,12 +104,7 @@ func (d *Door) Warnings() []string {
 }
 
 // Stir has the door compare its list of machines with those of the other doors.
-func (d *Door) Stir() {
-	select {
-	case d.stir <- struct{}{}:
-	default:
-	}
-}
+func (d *Door) Stir() { patience.Wake(d.stir) }
 
 // tell sends the door's news whenever they change, until ctx ends.
 func (d *Door) tell(ctx context.Context) error {
