@@ -220,19 +220,7 @@ func (k *keeper) ask(ctx context.Context, id machines.ID, seat machines.Seat) er
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.Close() })()
-	if err := json.NewEncoder(c).Encode(seat); err != nil {
-		return err
-	}
-	var word string
-	if err := json.NewDecoder(c).Decode(&word); err != nil {
-		return err
-	}
-	if word != "" {
-		return errors.New(word)
-	}
-	return nil
+	return machines.Order(ctx, c, seat, machines.AnyLength)
 }
 
 // copy brings what the stopped server of a seat held to a store. Nobody else uses either.

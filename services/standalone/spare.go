@@ -83,22 +83,10 @@ func (k *keeper) askSpare(ctx context.Context, on, id machines.ID) error {
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.Close() })()
-	if err := json.NewEncoder(c).Encode(id); err != nil {
-		return err
-	}
-	var word string
-	if err := json.NewDecoder(c).Decode(&word); err != nil {
-		return err
-	}
-	switch word {
-	case "":
-		return nil
-	case errElsewhere.Error():
+	if err = machines.Order(ctx, c, id, machines.AnyLength); err != nil && err.Error() == errElsewhere.Error() {
 		return errElsewhere
 	}
-	return errors.New(word)
+	return err
 }
 
 // answerSpare does what askSpare asks for.

@@ -67,16 +67,7 @@ func Propose(ctx context.Context, n *machines.Network, roles []nodeapi.Proposal)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.Close() })()
-	if err := json.NewEncoder(c).Encode(roles); err != nil {
-		return err
-	}
-	var refusal string
-	if err := json.NewDecoder(io.LimitReader(c, mostProposalBytes)).Decode(&refusal); err != nil || refusal == "" {
-		return err
-	}
-	return errors.New(refusal)
+	return machines.Order(ctx, c, roles, mostProposalBytes)
 }
 
 // passProposal is the door's side of Propose.
