@@ -255,7 +255,8 @@ func namesWhatCannotBeCopied(t *testing.T, from, to *side) {
 	})
 	from.put("held", "x", func(in *s3.PutObjectInput) { in.ObjectLockLegalHoldStatus = types.ObjectLockLegalHoldStatusOn })
 	from.put("usual", "x")
-	if status := from.awaitState("incomplete"); status.Refused != 2 || to.keys() != "usual" {
+	status := from.await("incomplete, with one copy", func(s targetStatus) bool { return s.State == "incomplete" && s.CopiedVersions > 0 })
+	if status.Refused != 2 || to.keys() != "usual" {
 		t.Errorf("%+v, and the target has %s", status, to.keys())
 	}
 	for _, text := range []string{"SSE-C", "Object Lock", "Encrypted objects are opened"} {

@@ -15,7 +15,9 @@ func DescribeRemote(v *control.View, b *catalog.Bucket, r *catalog.Remote) admin
 	return adminv2.ReplicationTarget{
 		BucketID: adminv2.Bucket(b.ID), Aliases: append([]string{}, v.GlobalAliases(b.ID)...),
 		Name: r.Name, ARN: r.ARN(), URL: r.URL(), Region: r.Region, AccessKeyID: r.KeyID, Limit: r.Limit,
-		Rules: append([]setting.ReplicationRule{}, b.RulesFor(r.ID)...), Opened: len(v.Cluster.Seals) > 0,
+		Rules: append([]setting.ReplicationRule{}, b.RulesFor(r.ID)...),
+		// The cluster's record names a key only some time after a gateway has begun to use the key.
+		Opened: v.Seals().Seals() || len(v.Cluster.Seals) > 0,
 	}
 }
 
