@@ -29,19 +29,6 @@ func seed(t *testing.T) uint64 {
 	return s
 }
 
-// length is HANGAR_LENGTH or, without it, usual.
-func length(t *testing.T, usual time.Duration) time.Duration {
-	text := os.Getenv("HANGAR_LENGTH")
-	if text == "" {
-		return usual
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		t.Fatalf("HANGAR_LENGTH: %v", err)
-	}
-	return d
-}
-
 // evidence is where a failed run leaves what it found: not with the test's
 // temporary files, which are gone when somebody looks.
 func evidence(t *testing.T, seed uint64) string {
@@ -89,11 +76,11 @@ func run(t *testing.T, seed uint64, length time.Duration, relayout bool) {
 func TestFaults(t *testing.T) {
 	s := seed(t)
 	if !long() || os.Getenv("HANGAR_SEED") != "" {
-		run(t, s, length(t, shortRun), true)
+		run(t, s, harness.Length(t, shortRun), true)
 		return
 	}
 	for _, s := range []uint64{s | 1, s &^ 1} {
-		t.Run(strconv.FormatUint(s, 10), func(t *testing.T) { run(t, s, length(t, 5*time.Minute), true) })
+		t.Run(strconv.FormatUint(s, 10), func(t *testing.T) { run(t, s, harness.Length(t, 5*time.Minute), true) })
 	}
 }
 

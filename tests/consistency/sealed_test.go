@@ -55,7 +55,7 @@ func TestSealedUnderFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	endure(t, Run{Cluster: c, Plan: plan.New(seed(t), length(t, shortRun), nemesis.Kinds(c, true)), Load: Usual}, length(t, shortRun))
+	endure(t, Run{Cluster: c, Plan: plan.New(seed(t), harness.Length(t, shortRun), nemesis.Kinds(c, true)), Load: Usual}, harness.Length(t, shortRun))
 }
 
 // TestOldDataIsSealedUnderFaults: a cluster gets its root key while clients use it, and processes

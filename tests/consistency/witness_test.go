@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
+	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
@@ -38,7 +39,7 @@ func TestAWitnessUnderFaults(t *testing.T) {
 		}
 		return c.Layouts().AwaitStable(ctx)
 	}
-	faults := length(t, 2*shortRun)
+	faults := harness.Length(t, 2*shortRun)
 	ctx, cancel := context.WithTimeout(t.Context(), faults+6*time.Minute)
 	defer cancel()
 	r := Run{Cluster: c, Plan: plan.New(s, faults, nemesis.Kinds(c, false)), Load: Usual, Evidence: evidence(t, s), Say: t.Logf, Versioned: s%2 == 1}

@@ -377,3 +377,17 @@ func (p *Process) Wait(limit time.Duration) (int, error) {
 		return 0, fmt.Errorf("%s still runs after %v", p.cmd.Path, limit)
 	}
 }
+
+// Length is how long a test or a measurement runs: HANGAR_LENGTH or, without that, usual.
+func Length(t testing.TB, usual time.Duration) time.Duration {
+	t.Helper()
+	text := os.Getenv("HANGAR_LENGTH")
+	if text == "" {
+		return usual
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatalf("HANGAR_LENGTH: %v", err)
+	}
+	return d
+}
