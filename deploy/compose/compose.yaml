@@ -36,6 +36,7 @@ x-nats-environment: &nats-environment
   HANGAR_NATS_CLUSTER_CA: /etc/hangar/ca.crt
   HANGAR_NATS_CLUSTER_SECRET_FILE: /etc/hangar/cluster.secret
   HANGAR_NATS_ROUTES: nats-1:6222,nats-2:6222,nats-3:6222
+  HANGAR_NATS_QUIET: "false" # no line lies between them
 
 x-health: &health {interval: 15s, timeout: 6s, retries: 3, start_period: 60s}
 

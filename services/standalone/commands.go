@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/dev"
 	"hangar.example/hangar.git/services/standalone/internal/door"
 	"hangar.example/hangar.git/services/standalone/internal/machines"
+	"hangar.example/hangar.git/services/standalone/internal/routes"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -92,6 +94,7 @@ type brokerConfig struct {
 	Routes  []string `env:"HANGAR_NATS_ROUTES" desc:"Addresses of the other NATS servers' HANGAR_NATS_CLUSTER_LISTEN, comma separated"`
 	Secret  string   `env:"HANGAR_NATS_CLUSTER_SECRET" file:"true" desc:"Secret that the NATS servers show each other"`
 	PeersCA string   `env:"HANGAR_NATS_CLUSTER_CA" desc:"File with certificates: turns on TLS between the NATS servers, which must present HANGAR_NATS_CERT signed by these"`
+	Quiet   bool     `env:"HANGAR_NATS_QUIET" envDefault:"true" desc:"Keep the heartbeats of NATS servers off the lines between them. false saves some processor time where all servers are in one place"`
 
 	DoorAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Address at which machines connect that hangar join adds; empty: port 3901, or another one if that is taken. Nothing listens there before the first hangar invite. off: no machine joins through this server"`
 	DoorAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Where those machines find that address if a router translates it or it has a name: host:port, comma separated"`
@@ -176,6 +179,30 @@ func tellOf(g *lifecycle.Group, s *natsd.Server, d *door.Door, self nodeapi.Node
 	return err
 }
 
+// startBroker starts a NATS server, behind a relay if its routes are to be quiet and cross a line.
+func startBroker(g *lifecycle.Group, o natsd.Options, quiet bool) (s *natsd.Server, err error) {
+	var relay *routes.Relay
+	if quiet && o.Cluster != nil && !onLoopback(o.Cluster.Listen) {
+		if relay, o.Cluster, err = routes.NewRelay(o); err != nil {
+			return nil, err
+		}
+		g.Defer("routes to other NATS servers", func(context.Context) error { relay.Close(); return nil })
+	}
+	if s, err = natsd.Start(o); err != nil {
+		return nil, err
+	}
+	g.Defer("NATS", func(context.Context) error { s.Shutdown(); return nil })
+	if relay != nil {
+		relay.Serve(s.RoutesAddr())
+	}
+	return s, nil
+}
+
+func onLoopback(addr string) bool {
+	at, err := netip.ParseAddrPort(addr)
+	return err == nil && at.Addr().IsLoopback()
+}
+
 func (c commands) NATS(ctx context.Context, dir, listen string) error {
 	var cfg brokerConfig
 	if err := config.Parse(&cfg, os.Environ()); err != nil {
@@ -191,11 +218,10 @@ func (c commands) NATS(ctx context.Context, dir, listen string) error {
 		}
 		o := cfg.options(dir, listen)
 		o.Logger = t.Logger
-		s, err := natsd.Start(o)
+		s, err := startBroker(g, o, cfg.Quiet)
 		if err != nil {
 			return err
 		}
-		g.Defer("NATS", func(context.Context) error { s.Shutdown(); return nil })
 		s.Register(t.Registry)
 		t.Health.Register("ready", s.Healthy)
 		self := process.Describe(nodeapi.ServiceNATS, c.version, "", object.NewNodeID())

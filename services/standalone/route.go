@@ -33,8 +33,6 @@ const (
 	// machine that has this way says so with one byte at readyPort; earlier versions pass the
 	// bytes of routes on as they are.
 	quietPort = "-quiet"
-	// routeKeepAlive only keeps routers from forgetting a route: package routes notices its end.
-	routeKeepAlive = 90 * time.Second
 )
 
 // carrier leads the routes between this machine's server of a seat and the other servers.
@@ -79,7 +77,7 @@ func (k *carrier) serve(at string) {
 func (k *carrier) carry(ctx context.Context, with machines.ID, local *tls.Conn, far net.Conn, dialed bool) {
 	if secure, ok := far.(*tls.Conn); ok {
 		if tcp, ok := secure.NetConn().(*net.TCPConn); ok {
-			_ = tcp.SetKeepAlivePeriod(routeKeepAlive) // where that fails, more is sent than need be
+			_ = tcp.SetKeepAlivePeriod(routes.KeepAlive) // where that fails, more is sent than need be
 		}
 	}
 	known, _ := k.to.LoadOrStore(with, new(routes.Machine))

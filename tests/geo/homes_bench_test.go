@@ -12,16 +12,22 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/tests/harness"
+	"hangar.example/hangar.git/tests/harness/geo"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
 
+// settle is the time after uploads until homes are idle. Usage is noted after 5 minutes, and in the
+// control state after 10. Mirrors ask more often for a while then.
+const settle = 15 * time.Minute
+
 // BenchmarkIdleHome measures what the busiest of three idle homes sends and receives, with the
-// headers of IP and TCP, and fails if a home writes to its data directory. It takes 25 minutes.
+// headers of IP and TCP, and fails if a home writes to its data directory. It counts for
+// HANGAR_LENGTH or ten minutes, in which everything that recurs comes at least once.
 func BenchmarkIdleHome(b *testing.B) {
-	// The uploads are noted in usage after 5 minutes and in the control state after 10. Mirrors ask
-	// more often for a while then. Everything that recurs comes at least once in the window.
-	const settle, window = 15 * time.Minute, 10 * time.Minute
+	window := harness.Length(b, 10*time.Minute)
 	h := joinHomes(b)
+	h.all[0].must("worker", "set", "maintenance-window", time.Now().Add(-time.Hour).Format("15:04")) // not during the count
 	for i := range 500 {
 		if err := put(b.Context(), h.all[0].s3, fmt.Sprint(i), noise(i, 40_000)); err != nil {
 			b.Fatal(err)
@@ -29,11 +35,23 @@ func BenchmarkIdleHome(b *testing.B) {
 	}
 	time.Sleep(settle)
 	began := time.Now()
-	b.ReportMetric(float64(h.traffic(window))*float64(24*time.Hour/window)/1e6, "MB/day")
+	b.ReportMetric(float64(h.traffic(window))*24/window.Hours()/1e6, "MB/day")
 	b.ReportMetric(0, "ns/op")
 	for _, at := range h.all {
 		at.unchangedSince(began)
 	}
+}
+
+// BenchmarkIdleProcesses is BenchmarkIdleHome for homes that run each service as a process of its own.
+func BenchmarkIdleProcesses(b *testing.B) {
+	window := harness.Length(b, 10*time.Minute)
+	c := geo.Start(b, geo.Options{Link: netns.Link{Delay: lineDelay}})
+	for i := range 500 {
+		eventually(b, "storing an object", func(ctx context.Context) error { return put(ctx, c.S3(1), fmt.Sprint(i), noise(i, 40_000)) })
+	}
+	time.Sleep(settle)
+	b.ReportMetric(float64(traffic(c.Net, window, c.Zone(1), c.Zone(2), c.Zone(3)))*24/window.Hours()/1e6, "MB/day")
+	b.ReportMetric(0, "ns/op")
 }
 
 // unchangedSince fails the test if something in the home's data directory has changed.
@@ -50,9 +68,12 @@ func (h *home) unchangedSince(began time.Time) {
 }
 
 // BenchmarkLimitedRepair measures what a home receives, with the headers of IP and TCP, while it
-// fetches 300 MB that it has missed at a limit of 2 MiB/s. Run it with -benchtime 1x.
+// fetches what it has missed at a limit of 2 MiB/s, for two minutes or HANGAR_LENGTH. Run it with
+// -benchtime 1x.
 func BenchmarkLimitedRepair(b *testing.B) {
-	const photos, limit, window = 60, 2 << 20, 2 * time.Minute
+	const limit = 2 << 20
+	window := harness.Length(b, 2*time.Minute)
+	photos := int(window.Seconds())*limit/photoBytes + 10
 	h := joinHomes(b)
 	at, away := h.all[0], h.all[2]
 	at.must("zone", "limit", away.Zone(), fmt.Sprintf("%.3fMbit", limit*8/1e6))

@@ -82,11 +82,15 @@ func (h *homes) lines(mbit int64) {
 	h.net.LinkZones(netns.Link{Delay: lineDelay, Rate: mbit * 1e6 / 8, Uplink: true})
 }
 
-// traffic is what the home with the most has sent and received during some time.
-func (h *homes) traffic(during time.Duration) (most int64) {
-	count := func() (bytes [3]int64) {
-		for i, at := range h.all {
-			bytes[i] = h.net.Carried(at.Zone()) + h.net.Brought(at.Zone())
+func (h *homes) traffic(during time.Duration) int64 {
+	return traffic(h.net, during, h.all[0].Zone(), h.all[1].Zone(), h.all[2].Zone())
+}
+
+// traffic is what the zone with the most has sent and received during some time.
+func traffic(n *netns.Network, during time.Duration, zones ...string) (most int64) {
+	count := func() (bytes []int64) {
+		for _, zone := range zones {
+			bytes = append(bytes, n.Carried(zone)+n.Brought(zone))
 		}
 		return bytes
 	}

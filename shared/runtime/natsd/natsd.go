@@ -12,11 +12,9 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -37,28 +35,6 @@ const readyTimeout = 60 * time.Second
 type User struct {
 	Name, Password     string
 	Publish, Subscribe []string
-}
-
-// Cluster joins several servers into one.
-type Cluster struct {
-	// Name is the same on all servers of the cluster.
-	Name string
-	// Listen is the host:port that other servers connect to.
-	Listen string
-	// Routes are URLs of the other servers, nats-route://host:port, or just
-	// host:port. A server that is its own route notices.
-	Routes []string
-	// Secret that the servers show each other; empty asks for none.
-	Secret string
-	// TLSCA is a file of certificates and turns on TLS between the servers, which
-	// show each other Options.TLSCert and must present one signed by these.
-	TLSCA string
-	// TLS, instead of TLSCA, says itself what servers show each other and accept.
-	TLS *tls.Config
-	// Advertise is the host:port by which the other servers know this one, if not Listen.
-	Advertise string
-	// Alone says that the others have left: see Server.Expel.
-	Alone bool
 }
 
 // Options say how to run a server.
@@ -322,62 +298,6 @@ func (o Options) users(opts *server.Options) error {
 		opts.CustomClientAuthentication = l
 	}
 	return nil
-}
-
-func (o Options) cluster(opts *server.Options) (err error) {
-	// The embedded server opens its cluster port only after a client port.
-	if o.Listen == "" {
-		return errors.New("nats: a server of a cluster needs an address for clients")
-	}
-	c := o.Cluster
-	noticeAbsence(opts)
-	talkLittle(opts)
-	opts.Cluster.Name = c.Name
-	if opts.Cluster.Host, opts.Cluster.Port, err = splitListen(c.Listen); err != nil {
-		return err
-	}
-	if c.Secret != "" {
-		opts.Cluster.Username, opts.Cluster.Password = clusterUser, c.Secret
-	}
-	if c.TLSCA != "" {
-		if opts.Cluster.TLSConfig, err = o.tls(c.TLSCA); err != nil {
-			return err
-		}
-		// A server is a client of those that it connects to.
-		c := opts.Cluster.TLSConfig
-		c.RootCAs = c.ClientCAs
-		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return c.GetCertificate(nil) }
-		opts.Cluster.TLSTimeout = tlsTimeout
-	}
-	if c.TLS != nil {
-		opts.Cluster.TLSConfig, opts.Cluster.TLSTimeout = c.TLS, tlsTimeout
-	}
-	opts.Cluster.Advertise = c.Advertise
-	opts.Routes, err = c.routes()
-	return err
-}
-
-// clusterUser is the name under which servers show each other their secret.
-const clusterUser = "hangar"
-
-func (c *Cluster) routes() (urls []*url.URL, err error) {
-	for _, r := range c.Routes {
-		if !strings.Contains(r, "://") {
-			r = "nats-route://" + r
-		}
-		u, err := url.Parse(r)
-		if err != nil {
-			return nil, fmt.Errorf("nats: route %q: %w", r, err)
-		}
-		if u.Hostname() == "" || u.Port() == "" {
-			return nil, fmt.Errorf("nats: route %q is not host:port", r)
-		}
-		if c.Secret != "" {
-			u.User = url.UserPassword(clusterUser, c.Secret)
-		}
-		urls = append(urls, u)
-	}
-	return urls, nil
 }
 
 func (u User) server() *server.User {

@@ -47,6 +47,7 @@ spec:
             {{- if gt (int $values.replicas) 1 }}
             {{- $given = merge $given (dict
               "HANGAR_NATS_CLUSTER_LISTEN" ":6222"
+              "HANGAR_NATS_QUIET" "false"
               "HANGAR_NATS_CLUSTER_CA" "/etc/hangar/ca.crt"
               "HANGAR_NATS_CLUSTER_SECRET_FILE" "/etc/hangar/cluster.secret"
               "HANGAR_NATS_ROUTES" (include "hangar.nats.servers" (dict "root" $ "scheme" "" "port" 6222))) }}

@@ -26,6 +26,8 @@ import (
 const (
 	// pulseEvery is the time between two pulses, on the route of Raft.
 	pulseEvery = 2 * time.Second
+	// KeepAlive of TCP only keeps routers from forgetting a route: Carry notices the end of a route.
+	KeepAlive = 90 * time.Second
 	// silence ends a route: that of a server, or that of an end which owes a word.
 	silence = 6 * time.Second
 	// receiptAfter is how long an end may owe a word before it sends a receipt.
@@ -56,9 +58,15 @@ type Machine struct {
 //
 // Only the route of Raft has a pulse. When a route falls silent, all routes to the machine end.
 func (m *Machine) Carry(ctx context.Context, local, far net.Conn, dialed bool) error {
+	return m.carry(ctx, local, far, dialed, nil)
+}
+
+// carry is Carry for a route on which info may have passed: the INFO of the server that has dialed.
+func (m *Machine) carry(ctx context.Context, local, far net.Conn, dialed bool, info []byte) error {
 	ctx, end := context.WithCancelCause(ctx)
 	now := time.Now()
 	r := &route{local: local, far: far, dialed: dialed, end: end, began: now, heard: now, out: bufio.NewWriter(far), wake: make(chan struct{}, 1)}
+	r.meet(info)
 	r.gathered = time.AfterFunc(gather, r.flushGathered)
 	defer r.gathered.Stop()
 	m.add(r)

@@ -1,0 +1,152 @@
+package routes
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/url"
+	"sync"
+
+	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// mostPeers bounds the entrances of a relay.
+const mostPeers = 256
+
+// Relay takes the place of a NATS server towards the other servers of its cluster, and carries the
+// routes to those that have a relay too. With any other server it speaks the protocol of NATS.
+//
+// The local server listens on loopback, and dials entrances on loopback: one for each other server.
+// A password that only this process knows guards both.
+type Relay struct {
+	public   net.Listener
+	secret   *url.Userinfo // what other servers have to show; nil: nothing
+	password string
+	tls      *tls.Config // towards other servers; nil without TLS
+	certName string      // the first host name among the routes; see Relay.dial
+	log      *slog.Logger
+
+	ctx     context.Context //nolint:containedctx // entrances open at any time, and end with the relay
+	end     context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	entrances map[string]string   // loopback addresses by the other server's; guarded by mu
+	machines  map[string]*Machine // by the name of the other server; guarded by mu
+}
+
+// NewRelay listens where the server of o would, and returns the cluster that this server is to be
+// started with instead. Serve must follow that start, and Close the end of the server.
+func NewRelay(o natsd.Options) (*Relay, *natsd.Cluster, error) {
+	peers, err := o.Cluster.URLs()
+	if err != nil {
+		return nil, nil, err
+	}
+	r := &Relay{secret: o.Cluster.Login(), password: rand.Text(), log: o.Logger, entrances: map[string]string{}, machines: map[string]*Machine{}}
+	if r.tls, err = o.RoutesTLS(); err != nil {
+		return nil, nil, err
+	}
+	r.ctx, r.end = context.WithCancel(context.Background())
+	if r.public, err = (&net.ListenConfig{KeepAlive: KeepAlive}).Listen(r.ctx, "tcp", o.Cluster.Listen); err != nil {
+		r.end()
+		return nil, nil, fmt.Errorf("nats: listening for other servers: %w", err)
+	}
+	for _, peer := range peers {
+		if r.certName == "" && net.ParseIP(peer.Hostname()) == nil {
+			r.certName = peer.Hostname()
+		}
+	}
+	behind := &natsd.Cluster{Name: o.Cluster.Name, Listen: "127.0.0.1:0", Secret: r.password, Uncompressed: true}
+	for _, peer := range peers {
+		at, err := r.entrance(peer)
+		if err != nil {
+			r.Close()
+			return nil, nil, err
+		}
+		behind.Routes = append(behind.Routes, at)
+	}
+	return r, behind, nil
+}
+
+// Serve lets other servers reach the local server, which takes routes at an address.
+func (r *Relay) Serve(local net.Addr) {
+	r.accept(r.public, func(far net.Conn) {
+		if err := r.admit(far, local); err != nil && r.ctx.Err() == nil {
+			level := slog.LevelDebug
+			if errors.As(err, new(refusal)) {
+				level = slog.LevelError
+			}
+			r.log.Log(r.ctx, level, "a connection from another NATS server has ended", "from", far.RemoteAddr(), "reason", err)
+		}
+	})
+}
+
+// Close ends all routes.
+func (r *Relay) Close() {
+	r.end()
+	r.public.Close()
+	r.running.Wait()
+}
+
+// accept handles each connection to l, and closes the connection afterwards.
+func (r *Relay) accept(l net.Listener, handle func(net.Conn)) {
+	context.AfterFunc(r.ctx, func() { l.Close() })
+	r.running.Go(func() {
+		for {
+			c, err := l.Accept()
+			if err != nil {
+				if patience.Sleep(r.ctx, look) != nil { // else the process has run out of files for now
+					return
+				}
+				continue
+			}
+			r.running.Go(func() {
+				defer c.Close()
+				defer context.AfterFunc(r.ctx, func() { c.Close() })()
+				handle(c)
+			})
+		}
+	})
+}
+
+// entrance returns the address on loopback that leads to another server.
+func (r *Relay) entrance(to *url.URL) (string, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if at, ok := r.entrances[to.Host]; ok {
+		return at, nil
+	}
+	if len(r.entrances) >= mostPeers {
+		return "", fmt.Errorf("nats: more than %d addresses of other servers", mostPeers)
+	}
+	l, err := new(net.ListenConfig).Listen(r.ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", fmt.Errorf("nats: %w", err)
+	}
+	p := &peer{url: to}
+	r.accept(l, func(local net.Conn) {
+		if err := r.call(local, p); err != nil && r.ctx.Err() == nil {
+			level := slog.LevelDebug
+			if errors.As(err, new(refusal)) && !p.reported.Swap(true) {
+				level = slog.LevelError
+			}
+			r.log.Log(r.ctx, level, "no connection to another NATS server", "server", to.Host, "reason", err)
+		}
+	})
+	r.entrances[to.Host] = l.Addr().String()
+	return l.Addr().String(), nil
+}
+
+func (r *Relay) machine(name string) *Machine {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.machines[name] == nil {
+		r.machines[name] = new(Machine)
+	}
+	return r.machines[name]
+}

@@ -1,0 +1,192 @@
+package routes
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"hangar.example/hangar.git/services/standalone/internal/secrets"
+	"hangar.example/hangar.git/shared/runtime/natsd"
+)
+
+// nowhere is the route of a server that calls nobody: JetStream asks for a route.
+const nowhere = "127.0.0.1:1"
+
+// broker is a real NATS server, with or without a relay.
+type broker struct {
+	name  string
+	addr  string // for other servers
+	relay *Relay
+	nc    *nats.Conn
+
+	mu  sync.Mutex
+	log bytes.Buffer
+}
+
+func (b *broker) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.log.Write(p)
+}
+
+func (b *broker) logged(text string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return strings.Contains(b.log.String(), text)
+}
+
+// trust is what the servers of a cluster show each other.
+type trust struct{ secret, certificates string }
+
+func certificates(t *testing.T) string {
+	dir := t.TempDir()
+	if err := secrets.Make(secrets.Options{Dir: dir, Owner: -1}); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "nats")
+}
+
+func (c trust) start(t *testing.T, name string, relayed bool, calls string) *broker {
+	t.Helper()
+	b := &broker{name: name}
+	o := natsd.Options{
+		Dir: t.TempDir(), Listen: "127.0.0.1:0", Name: name, Logger: slog.New(slog.NewTextHandler(b, nil)),
+		Cluster: &natsd.Cluster{Name: "homes", Listen: "127.0.0.1:0", Routes: []string{calls}, Secret: c.secret},
+	}
+	if c.certificates != "" {
+		o.TLSCert, o.TLSKey = filepath.Join(c.certificates, "tls.crt"), filepath.Join(c.certificates, "tls.key")
+		o.Cluster.TLSCA = filepath.Join(c.certificates, "ca.crt")
+	}
+	var err error
+	if relayed {
+		if b.relay, o.Cluster, err = NewRelay(o); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(b.relay.Close)
+	}
+	s, err := natsd.Start(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Shutdown)
+	if b.addr = s.RoutesAddr().String(); relayed {
+		b.relay.Serve(s.RoutesAddr())
+		b.addr = b.relay.address().String()
+	}
+	if b.nc, err = s.Connect(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.nc.Close)
+	if _, err := b.nc.Subscribe(name, func(m *nats.Msg) { _ = m.Respond(m.Data) }); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// reaches sends a client of another server something that looks like the protocol, and gets it back.
+func (b *broker) reaches(other *broker) bool {
+	text := bytes.Repeat([]byte("INFO {\"ip\":\"nats-route://127.0.0.1:2/\"}\r\n"), 5000)
+	m, err := b.nc.Request(other.name, text, time.Second)
+	return err == nil && bytes.Equal(m.Data, text)
+}
+
+// quietRoutes counts the routes to another server that the relay carries in frames.
+func (b *broker) quietRoutes(other *broker) int {
+	m := b.relay.machine(other.name)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.routes)
+}
+
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) { // servers tell nobody
+		if time.Now().After(end) {
+			t.Fatalf("in vain: %s", what)
+		}
+	}
+}
+
+// TestRelays: servers with and without a relay find each other, also those that no route names.
+func TestRelays(t *testing.T) {
+	for name, c := range map[string]trust{"open": {}, "secret": {secret: "open sesame"}, "TLS": {certificates: certificates(t)}} {
+		t.Run(name, func(t *testing.T) {
+			first := c.start(t, "first", true, nowhere)
+			plain := c.start(t, "plain", false, first.addr)
+			second := c.start(t, "second", true, strings.Replace(first.addr, "127.0.0.1", "localhost", 1))
+			await(t, "the second server is known", func() bool { return first.quietRoutes(second) == 2 && plain.reaches(second) })
+			third := c.start(t, "third", true, first.addr)
+			all := []*broker{first, plain, second, third}
+			for _, from := range all {
+				for _, to := range all {
+					await(t, from.name+" reaches "+to.name, func() bool { return from.reaches(to) })
+				}
+			}
+			await(t, "the routes of Raft and of all else are quiet", func() bool { return second.quietRoutes(third) == 2 })
+			if n := first.quietRoutes(plain); n != 0 {
+				t.Errorf("%d routes to a server without a relay carry frames", n)
+			}
+			last := c.start(t, "last", true, plain.addr)
+			await(t, "a relay calls a server without a relay", func() bool { return last.reaches(plain) && last.reaches(third) })
+		})
+	}
+}
+
+func TestRelaysLetNoStrangerIn(t *testing.T) {
+	ours := certificates(t)
+	for name, c := range map[string]struct {
+		home, stranger trust
+		says           string
+	}{
+		"wrong secret":      {trust{secret: "right"}, trust{secret: "wrong"}, "HANGAR_NATS_CLUSTER_SECRET"},
+		"no secret":         {trust{secret: "right"}, trust{}, "HANGAR_NATS_CLUSTER_SECRET"},
+		"no TLS":            {trust{certificates: ours}, trust{}, "does not look like a TLS handshake"},
+		"other certificate": {trust{certificates: ours}, trust{certificates: certificates(t)}, "certificate"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			home := c.home.start(t, "home", true, nowhere)
+			stranger := c.stranger.start(t, "stranger", true, home.addr)
+			await(t, "both logs say why", func() bool { return home.logged(c.says) && stranger.logged("no connection to another NATS server") })
+			if stranger.reaches(home) {
+				t.Error("the stranger reaches a client")
+			}
+		})
+	}
+}
+
+// TestEntrancesAreTheLocalServers: another program of the machine must not borrow the relay's
+// secret and certificate.
+func TestEntrancesAreTheLocalServers(t *testing.T) {
+	c := trust{secret: "open sesame"}
+	first := c.start(t, "first", true, nowhere)
+	second := c.start(t, "second", true, first.addr)
+	peers, err := (&natsd.Cluster{Routes: []string{first.addr}}).URLs()
+	if err != nil {
+		t.Fatal(err)
+	}
+	at, err := second.relay.entrance(peers[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	for password, want := range map[string]bool{"": false, "guess": false, second.relay.password: true} {
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(conn, "CONNECT {\"user\":\"hangar\",\"pass\":%q,\"cluster\":\"homes\"}\r\n", password)
+		line, err := bufio.NewReader(conn).ReadString('\n')
+		if conn.Close(); strings.HasPrefix(line, "INFO ") != want || !want && err != io.EOF { //nolint:errorlint // Read returns it bare
+			t.Errorf("with the password %q the entrance says %q, %v", password, line, err)
+		}
+	}
+}
