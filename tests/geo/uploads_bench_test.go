@@ -1,7 +1,6 @@
 package geo
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
@@ -91,7 +91,7 @@ func (u *uploader) measure(name string, clients, size int, store func(key, conte
 	}
 	for u.traffic(time.Second/2) > 10_000 { // the last copies of earlier uploads
 	}
-	var uploading group
+	var uploading errgroup.Group
 	trips := u.roundTrips()
 	before, began := u.net.Carried(u.from.Zone()), time.Now()
 	for i, content := range contents {
@@ -162,7 +162,7 @@ func (u *uploader) inParts(key, content string) error {
 		return err
 	}
 	done := make([]types.CompletedPart, len(content)/partBytes)
-	var sending group
+	var sending errgroup.Group
 	for i := range done {
 		sending.Go(func() error {
 			number := aws.Int32(int32(i + 1))
@@ -196,7 +196,7 @@ func (u *uploader) copyOf(source string) func(key, _ string) error {
 // mixed uploads in parts, while other clients list objects, read all items and store small ones.
 func (u *uploader) mixed(key, content string) error {
 	ctx, cancel := context.WithCancel(u.b.Context())
-	var clients group
+	var clients errgroup.Group
 	clients.Go(func() error { defer cancel(); return u.inParts(key, content) })
 	for _, request := range []func() error{
 		func() error { return u.item(key+"-small", "milk") },
@@ -214,25 +214,4 @@ func (u *uploader) mixed(key, content string) error {
 		})
 	}
 	return clients.Wait()
-}
-
-// group runs functions at the same time, and keeps the first error.
-type group struct {
-	running sync.WaitGroup
-	mu      sync.Mutex
-	err     error // guarded by mu
-}
-
-func (g *group) Go(f func() error) {
-	g.running.Go(func() {
-		err := f()
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.err = cmp.Or(g.err, err)
-	})
-}
-
-func (g *group) Wait() error {
-	g.running.Wait()
-	return g.err
 }
