@@ -29,6 +29,8 @@ type chosen struct {
 	probing bool
 	// once says that other zones are left out, to fetch the block from one that has it.
 	once bool
+	// lost is closed if that zone turns out to be away.
+	lost <-chan struct{}
 }
 
 // choose returns the nodes that a block of n bytes goes to now, and reserves room
@@ -111,7 +113,14 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 			r.asked = time.Now()
 		}
 	}
-	to.nodes = nodes
+	if to.nodes = nodes; to.once {
+		to.lost = h.turn.lost
+		others := slices.DeleteFunc(h.candidates(q), func(n object.NodeID) bool { return !c.opts.Far(n) || slices.Contains(nodes, n) })
+		if t := h.turn; !t.called && len(others) > 0 && !h.record(t.node).absent() {
+			h.turn.called = true
+			c.sends.Go(func() { c.callRoll(t, others) })
+		}
+	}
 	return to, true
 }
 

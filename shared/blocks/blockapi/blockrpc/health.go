@@ -98,12 +98,18 @@ func (r *record) answer() {
 
 // replied notes what came of a request: an answer, or that nobody is there.
 func (r *record) replied(err error) {
-	switch kind := fault.KindOf(err); {
-	case err == nil || kind != fault.Unavailable && kind != fault.Indeterminate && kind != fault.Canceled:
+	switch {
+	case !unanswered(err):
 		r.answer()
-	case kind == fault.Unavailable:
+	case fault.Is(err, fault.Unavailable):
 		r.gone = true
 	}
+}
+
+// unanswered reports whether a request has ended without a word of the node.
+func unanswered(err error) bool {
+	kind := fault.KindOf(err)
+	return err != nil && (kind == fault.Unavailable || kind == fault.Indeterminate || kind == fault.Canceled)
 }
 
 // moved notes that bytes of a block arrive at a node, which is thus not absent.

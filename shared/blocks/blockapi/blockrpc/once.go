@@ -69,6 +69,9 @@ func (r *record) needs(n int64) (d time.Duration) {
 type turn struct {
 	node         object.NodeID
 	began, given time.Time // given is when the node was last chosen
+	// lost is closed if the roll call finds the node away; called says that the roll call has begun.
+	lost   chan struct{}
+	called bool
 }
 
 // before orders nodes of other zones by who is to get a block: those that answer, the one whose
@@ -154,7 +157,7 @@ func (h *health) once(q *quorum, nodes []object.NodeID, n int64, far func(object
 	}
 	slices.SortStableFunc(away, h.before)
 	if first := away[0]; first != h.turn.node || !h.turn.lasts(h.record(first)) {
-		h.turn = turn{node: first, began: time.Now()}
+		h.turn = turn{node: first, began: time.Now(), lost: make(chan struct{})}
 	}
 	h.turn.given = time.Now()
 	for i, node := range away {

@@ -249,6 +249,8 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 			w.note(o)
 			flying = slices.DeleteFunc(flying, func(n object.NodeID) bool { return n == o.node })
 		case <-look.C:
+		case <-to.lost:
+			to.lost = nil
 		}
 		if !q.reached() {
 			if len(flying) > 0 && len(q.open()) > len(flying) && c.health.stalled(flying, q.open(), w.block, to.once) || c.health.forsaken(q) {
