@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -38,9 +39,9 @@ const (
 	// averaged is about over how long arrivals are averaged while the line is full.
 	averaged = time.Second
 	// While more arrives than the line is taken to carry, and without delay, the line is taken to
-	// carry more: by gentle in the first step, twice that in the second, and so on. After
-	// freeSteps in a row, the rate is not limited any more.
-	gentle, freeSteps = 0.006, 40
+	// carry more: by gentle in the first step, and by bolder times as much in each further step, up to
+	// boldest. After freeSteps in a row, the rate is not limited any more.
+	gentle, bolder, boldest, freeSteps = 0.006, 1.8, 0.3, 40
 	// Up to near of the most that the line has carried, each such step adds swift.
 	near, swift = 0.85, 0.1
 	// From briskRate on a block is gone within two steps, too soon to show what the line carries.
@@ -164,7 +165,8 @@ func (g *governor) estimate(r reading, full bool) {
 		g.most = max(g.carries, g.most*(1-r.lasted.Seconds()/mostLasts.Seconds()))
 	case got > g.carries:
 		g.free++
-		g.carries = max(g.carries*(1+gentle*float64(g.free)), min(g.carries*(1+swift), near*g.most))
+		more := min(gentle*math.Pow(bolder, float64(g.free-1)), boldest)
+		g.carries = max(g.carries*(1+more), min(g.carries*(1+swift), near*g.most))
 	}
 }
 
