@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/runtime/natsd"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // A route begins with three lines, each a word and a JSON object: CONNECT of the caller, INFO of
@@ -175,6 +176,10 @@ func (r *Relay) call(local net.Conn, to *peer) error {
 	if err != nil || !login.knows(r.password) {
 		return errors.Join(err, errors.New("the caller is not the local server"))
 	}
+	if err := patience.Sleep(r.ctx, time.Duration(to.yields.Load())); err != nil {
+		return err
+	}
+	began := time.Now()
 	far, err := r.dial(to.url)
 	if err != nil {
 		return refusal{err}
@@ -189,6 +194,9 @@ func (r *Relay) call(local net.Conn, to *peer) error {
 	}
 	if err := m.hear(); err != nil {
 		return refusal{err}
+	}
+	if m.theirs.text("server_name") < r.name {
+		to.yieldTo(time.Since(began))
 	}
 	if err := m.introduce(); err != nil {
 		return err

@@ -21,6 +21,15 @@ const dialLimit = 2 * time.Second
 type peer struct {
 	url      *url.URL
 	reported atomic.Bool // the log has said that the server cannot be reached
+	// yields is the time by which calls are put off, in ns. Two servers that call each other at the
+	// same moment both hang up, and try again at nearly the same moment. So the server whose name
+	// comes later lets the other server go first.
+	yields atomic.Int64
+}
+
+// yieldTo notes that the server goes first, which took some time to say its INFO.
+func (p *peer) yieldTo(took time.Duration) {
+	p.yields.Store(int64(min(200*time.Millisecond+2*took, time.Second)))
 }
 
 // dial connects to another server. As in NATS, a name may stand for several servers, and the

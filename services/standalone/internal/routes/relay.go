@@ -24,6 +24,7 @@ const mostPeers = 256
 // The local server listens on loopback, and dials entrances on loopback: one for each other server.
 // A password that only this process knows guards both.
 type Relay struct {
+	name     string // of the local server
 	public   net.Listener
 	secret   *url.Userinfo // what other servers have to show; nil: nothing
 	password string
@@ -47,7 +48,10 @@ func NewRelay(o natsd.Options) (*Relay, *natsd.Cluster, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	r := &Relay{secret: o.Cluster.Login(), password: rand.Text(), log: o.Logger, entrances: map[string]string{}, machines: map[string]*Machine{}}
+	r := &Relay{
+		name: o.Name, secret: o.Cluster.Login(), password: rand.Text(), log: o.Logger,
+		entrances: map[string]string{}, machines: map[string]*Machine{},
+	}
 	if r.tls, err = o.RoutesTLS(); err != nil {
 		return nil, nil, err
 	}
