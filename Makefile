@@ -64,7 +64,7 @@ drills: build ## disasters: lost folders, old backups, damaged files; what was a
 
 consistency: build released ## the long form, upgrades included; HANGAR_SEED=… and HANGAR_LENGTH=… repeat a run
 	$(SAY) "Consistency under faults (long form)"
-	@cd tests && HANGAR_LONG=1 $(GO) test -p 1 -timeout 2h -count=1 -v -run 'TestFaults|TestRegressions|TestLeftBehind|TestFence$$|TestDriverDies|TestRollingUpgrade|SealedUnderFaults|TestAWitnessUnderFaults' ./consistency ./upgrade | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
+	@cd tests && HANGAR_LONG=1 $(GO) test -p 1 -timeout 2h -count=1 -v -run 'TestFaults|TestRegressions|TestLeftBehind|TestEventsOfTwoAdmins|TestFence$$|TestDriverDies|TestRollingUpgrade|SealedUnderFaults|TestAWitnessUnderFaults' ./consistency ./upgrade | grep -vE '^=== (RUN|PAUSE|CONT)'; exit $${PIPESTATUS[0]}
 
 durability: build ## ten thousand objects outlive nodes, zones and disks
 	$(SAY) "Durability (long form)"

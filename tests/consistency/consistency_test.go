@@ -2,10 +2,12 @@ package consistency
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
@@ -109,6 +111,45 @@ func TestRegressions(t *testing.T) {
 			t.Log(r.why)
 			run(t, r.seed, r.length, r.relayout)
 		})
+	}
+}
+
+// TestEventsOfTwoAdmins: targets hear of every write, in order, while admin processes take the
+// sending over from each other.
+func TestEventsOfTwoAdmins(t *testing.T) {
+	if !long() {
+		t.Skip("part of the long form")
+	}
+	s, listener := seed(t), new(workload.Listener)
+	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Admins: 2, Bin: bin(t), Listener: listener})
+	if err != nil {
+		t.Fatal(err)
+	}
+	// away has a process away for longer than the other process takes to notice.
+	away := func(ctx context.Context, name string, leave, comeBack func(string) error) error {
+		if err := leave(name); err != nil {
+			return err
+		}
+		time.Sleep(20 * time.Second)
+		return errors.Join(comeBack(name), c.AwaitHealthy(ctx, name))
+	}
+	signal := func(sig syscall.Signal) func(string) error {
+		return func(name string) error { return c.Signal(name, sig) }
+	}
+	r := Run{Cluster: c, Plan: plan.Plan{Seed: s}, Load: Usual, Listener: listener, Evidence: evidence(t, s), Say: t.Logf}
+	r.Script = func(ctx context.Context, _ *nemesis.Nemesis) (err error) {
+		for _, name := range []string{"admin-1", "admin-2"} {
+			err = errors.Join(err, away(ctx, name, signal(syscall.SIGSTOP), signal(syscall.SIGCONT)), away(ctx, name, c.Kill, c.Start))
+		}
+		return err
+	}
+	rep, err := r.Do(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Logf("%s", rep.Text)
+	if !rep.OK() || rep.Trouble != nil {
+		t.Errorf("the cluster broke its promise: %v", rep.Trouble)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 // Shape is how many processes a cluster has, and what they run on.
 type Shape struct {
 	Meta, Blocks, Gateways int
+	// Admins is 1 at least.
+	Admins int
 	// Hosts puts each process on a host of its own and a NATS server in each
 	// zone; without, all share the loopback interface and one server.
 	Hosts bool
@@ -75,7 +77,7 @@ func Start(t testing.TB, s Shape) (*fleet.Fleet, error) {
 	for _, x := range []struct {
 		service string
 		n       int
-	}{{fleet.Admin, 1}, {fleet.Meta, s.Meta}, {fleet.Blocks, s.Blocks}, {fleet.Gateway, s.Gateways}} {
+	}{{fleet.Admin, max(s.Admins, 1)}, {fleet.Meta, s.Meta}, {fleet.Blocks, s.Blocks}, {fleet.Gateway, s.Gateways}} {
 		for i := range x.n {
 			if err := f.Add(fmt.Sprintf("%s-%d", x.service, i+1), x.service, zoneName(i)); err != nil {
 				return nil, err

@@ -17,6 +17,7 @@ import (
 
 	"hangar.example/hangar.git/tests/consistency"
 	"hangar.example/hangar.git/tests/consistency/nemesis"
+	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
@@ -144,6 +145,34 @@ func TestRollingUpgradeKeepsVersions(t *testing.T) {
 		}
 		return nil
 	}})
+}
+
+// TestRollingUpgradeTellsEvents: targets hear of every write, in order, while the processes of three
+// zones are replaced, their NATS servers included. HANGAR_TEST_UPGRADE_FROM names a commit with events.
+func TestRollingUpgradeTellsEvents(t *testing.T) {
+	from := os.Getenv("HANGAR_TEST_UPGRADE_FROM")
+	if from == "" {
+		t.Skip("set HANGAR_TEST_UPGRADE_FROM=3bfde18")
+	}
+	old, now, listener := released(t, from), filepath.Dir(harness.Bin(t, "hangar")), new(workload.Listener)
+	c, err := consistency.Start(t, consistency.Shape{Meta: 3, Blocks: 3, Gateways: 2, Hosts: true, Bin: old, Listener: listener})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	defer cancel()
+	suffer(ctx, t, consistency.Run{Cluster: c, Listener: listener, Script: func(ctx context.Context, _ *nemesis.Nemesis) error {
+		for _, m := range c.Members() {
+			if err := replace(ctx, c, m.Name, now); err != nil {
+				return err
+			}
+		}
+		time.Sleep(30 * time.Second) // clients go on while the feature level rises, and afterwards
+		return nil
+	}})
+	if out := c.Logs(); !strings.Contains(out, "the feature level of the cluster has risen") {
+		t.Errorf("the feature level has not risen:\n%s", out)
+	}
 }
 
 // outgrown starts processes of the first release again: none may serve.
