@@ -122,7 +122,7 @@ func NewClient(caller rpc.Caller, ring func() *layout.Ring, opts Options) (*Clie
 		ring:       ring,
 		opts:       opts,
 		codec:      codec,
-		health:     newHealth(),
+		health:     newHealth(opts.Far),
 		stragglers: semaphore.NewWeighted(opts.StragglerBytes),
 		line:       make(chan struct{}, 1),
 	}, nil

@@ -188,7 +188,7 @@ func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes [
 				ask()
 			}
 		case <-timer.C:
-			if asked < len(nodes) && (c.health.absent(nodes[:asked]) || c.health.mayHedge()) {
+			if asked < len(nodes) && (c.health.absent(nodes[:asked]) || c.health.mayHedge(nodes[asked])) {
 				ask()
 			}
 			timer.Reset(hedge)

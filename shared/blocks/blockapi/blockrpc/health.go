@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// unknownLatency is assumed of a node nobody has asked yet. It is short, so
-	// that new nodes are tried.
+	// unknownLatency is assumed of a node of the own zone that nobody has asked yet. It is short,
+	// so that new nodes are tried. A node of another zone may be behind a slow line: see dear.
 	unknownLatency = time.Millisecond
 	// penalty keeps a node that failed at the end of the queue.
 	penalty = 5 * time.Second
@@ -30,6 +30,7 @@ const (
 
 // health remembers how replicas answered lately. Safe for concurrent use.
 type health struct {
+	far   func(object.NodeID) bool // see Options
 	mu    sync.Mutex
 	nodes map[object.NodeID]*record
 	// hedges is how many may be made now.
@@ -134,8 +135,8 @@ func (h *health) moving(q *quorum, limit time.Duration) bool {
 	return slices.ContainsFunc(some, took) && q.enough(some)
 }
 
-func newHealth() *health {
-	return &health{nodes: make(map[object.NodeID]*record), hedges: hedgeBurst}
+func newHealth(far func(object.NodeID) bool) *health {
+	return &health{far: far, nodes: make(map[object.NodeID]*record), hedges: hedgeBurst}
 }
 
 func (h *health) record(n object.NodeID) *record {
@@ -216,22 +217,24 @@ func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge
 
 // score is lower for better nodes. The caller holds mu.
 func (h *health) score(n object.NodeID) float64 {
-	r := h.nodes[n]
-	if r == nil {
-		return unknownLatency.Seconds()
+	r, unknown := h.record(n), unknownLatency
+	if h.far(n) {
+		unknown = dear
 	}
-	s := cmp.Or(r.mean, unknownLatency).Seconds() * (0.75 + rand.Float64()/2)
+	s := cmp.Or(r.mean, unknown).Seconds() * (0.75 + rand.Float64()/2)
 	if !r.failedAt.IsZero() && time.Since(r.failedAt) < penalty || r.absent() && !r.mayRead() {
 		s += penalty.Seconds()
 	}
 	return s
 }
 
-// mayHedge takes one of the hedges allowed.
-func (h *health) mayHedge() bool {
+// mayHedge takes one of the hedges allowed, to ask a node. A block from behind a slow line would
+// come too late and fill that line: another zone is asked if it is known to be quick, and now and
+// then while nobody knows.
+func (h *health) mayHedge(n object.NodeID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.hedges < 1 {
+	if r := h.record(n); h.hedges < 1 || h.far(n) && (r.mean >= dear || r.mean == 0 && !r.mayRead()) {
 		return false
 	}
 	h.hedges--

@@ -10,7 +10,7 @@ import (
 // TestAnUploadChangesZonesOnlyForMuch: at a change, two zones share the sender's line.
 func TestAnUploadChangesZonesOnlyForMuch(t *testing.T) {
 	for rate, changes := range map[float64]bool{0: true, 120_000: false, 300_000: true} {
-		h, present, other := newHealth(), object.NewNodeID(), object.NewNodeID()
+		h, present, other := newHealth(func(object.NodeID) bool { return true }), object.NewNodeID(), object.NewNodeID()
 		h.turn = turn{node: present, began: time.Now().Add(-2 * turnLasts)}
 		h.record(present).rate, h.record(present).flying, h.record(other).rate = 100_000, 1<<20, rate
 		if is := h.before(other, present) < 0; is != changes {

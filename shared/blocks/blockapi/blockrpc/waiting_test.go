@@ -11,7 +11,7 @@ import (
 // TestABlockMayWaitForASlowLine: the own zone, which is sent nothing meanwhile, is not silent.
 func TestABlockMayWaitForASlowLine(t *testing.T) {
 	home, second, third := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
-	h, q := newHealth(), newQuorum([]layout.ReplicaSet{{home, second, third}}, false)
+	h, q := newHealth(func(n object.NodeID) bool { return n != home }), newQuorum([]layout.ReplicaSet{{home, second, third}}, false)
 	h.record(second).flying = 4 << 20
 	if h.moving(q, time.Minute) {
 		t.Error("it moves although nobody takes anything")

@@ -1,0 +1,34 @@
+package blockrpc
+
+import (
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// TestBlocksAreReadAtHome: what the own zone has does not come over a line that may be slow.
+func TestBlocksAreReadAtHome(t *testing.T) {
+	home, unknown, slow, quick := object.NewNodeID(), object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
+	h := newHealth(func(n object.NodeID) bool { return n != home })
+	first := func() object.NodeID {
+		nodes := []object.NodeID{unknown, slow, home}
+		h.order(nodes)
+		return nodes[0]
+	}
+	if first() != home {
+		t.Error("the first read goes to another zone")
+	}
+	h.answered(home, 15*time.Millisecond) // a disk that spins
+	h.answered(slow, 2*time.Second)
+	h.answered(quick, 5*time.Millisecond)
+	if first() != home {
+		t.Error("a read goes to another zone, because nobody has tried that zone")
+	}
+	if h.mayHedge(slow) || !h.mayHedge(quick) || !h.mayHedge(unknown) || h.mayHedge(unknown) {
+		t.Error("a slow read is to be repeated in a quick zone, once in an unknown zone, and never in a slow zone")
+	}
+	if h.failed(home); first() != unknown {
+		t.Error("a read stays with a node at home that has failed")
+	}
+}
