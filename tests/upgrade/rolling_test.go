@@ -170,8 +170,8 @@ func TestRollingUpgradeTellsEvents(t *testing.T) {
 		time.Sleep(30 * time.Second) // clients go on while the feature level rises, and afterwards
 		return nil
 	}})
-	if out := c.Logs(); !strings.Contains(out, "the feature level of the cluster has risen") {
-		t.Errorf("the feature level has not risen:\n%s", out)
+	if level, err := c.Layouts().Level(ctx); err != nil || level != newest {
+		t.Errorf("the feature level is %d, want %d: %v", level, newest, err)
 	}
 }
 

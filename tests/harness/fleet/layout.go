@@ -82,6 +82,13 @@ func (a Layouts) Nodes(ctx context.Context) ([]Node, error) {
 	return status.Nodes, err
 }
 
+// Level is the feature level of the cluster.
+func (a Layouts) Level(ctx context.Context) (int, error) {
+	var status struct{ FeatureLevel int }
+	err := a.call(ctx, http.MethodGet, "GetClusterStatus", nil, &status)
+	return status.FeatureLevel, err
+}
+
 // Get returns the layout in force.
 func (a Layouts) Get(ctx context.Context) (l Layout, err error) {
 	return l, a.call(ctx, http.MethodGet, "GetClusterLayout", nil, &l)
