@@ -2,6 +2,8 @@ package clientkey_test
 
 import (
 	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -174,9 +176,19 @@ func BenchmarkBlock(b *testing.B) {
 	n := k.Room(1 << 20)
 	block := make([]byte, 1<<20)
 	sealed := seal(b, k, make([]byte, n), clientkey.Place{})
+	alone, err := aes.NewCipher(make([]byte, clientkey.Bytes))
+	if err != nil {
+		b.Fatal(err)
+	}
+	gcm, err := cipher.NewGCMWithRandomNonce(alone)
+	if err != nil {
+		b.Fatal(err)
+	}
+	bare := gcm.Seal(nil, nil, block[:n], nil)
 	for name, do := range map[string]func() ([]byte, error){
-		"seal": func() ([]byte, error) { return k.Seal(block, n, clientkey.Place{}) },
-		"open": func() ([]byte, error) { copy(block, sealed); return k.Open(block, clientkey.Place{}) },
+		"AES-GCM alone": func() ([]byte, error) { return gcm.Open(block[:0], nil, bare, nil) },
+		"seal":          func() ([]byte, error) { return k.Seal(block, n, clientkey.Place{}) },
+		"open":          func() ([]byte, error) { copy(block, sealed); return k.Open(block, clientkey.Place{}) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(n))
