@@ -20,7 +20,7 @@ const cutOffAfter = 10 * time.Second
 
 // zones has a client of rows on a connection notice when other homes do not answer.
 func (s *server) zones(conn *rpc.Conn) metaclient.Zones {
-	return metaclient.Zones{Home: s.c.Zone, Zone: process.Rings{Mirror: s.mirror}.Zone, Heard: conn.Heard}
+	return metaclient.Zones{Home: s.c.Zone, Zone: process.Rings{Mirror: s.mirror}.Zone, Heard: conn.Heard, Unsettled: conn.Unsettled}
 }
 
 // awaitControlBriefly is awaitControl, unless the machine has buckets that may be read while it is

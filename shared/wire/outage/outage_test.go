@@ -219,3 +219,21 @@ func TestSince(t *testing.T) {
 		t.Error("the cause is lost")
 	}
 }
+
+// TestOwnNATSServerHangs: other zones are silent until the process has gone to another server. That is
+// no outage. A home that is cut off as well still learns so.
+func TestOwnNATSServerHangs(t *testing.T) {
+	for back, told := range map[time.Duration]bool{2500 * time.Millisecond: false, time.Hour: true} {
+		synctest.Test(t, func(t *testing.T) {
+			h, began := newHomes(), time.Now()
+			w := h.watch()
+			w.o.Unsettled = func() bool { return time.Since(began) < back+time.Second }
+			h.set(func() { h.cut["attic"], h.cut["beach"] = true, true })
+			defer time.AfterFunc(back, func() { h.set(func() { clear(h.cut) }) }).Stop()
+			if took := wait(t, w, 5*time.Second); (took > 0) != told {
+				t.Errorf("the other zones answer after %v, and an outage is told after %v", back, took)
+			}
+			time.Sleep(2 * interest)
+		})
+	}
+}

@@ -12,6 +12,9 @@ const (
 	// limit is how long a zone may give none, and longSilent how long if it gave none when
 	// somebody last waited for it either.
 	limit, longSilent = time.Second, 500 * time.Millisecond
+	// unsettledLimit is limit while the questions may be lost in the process's own NATS server: it
+	// takes two seconds to leave a server that stands still.
+	unsettledLimit = 4 * time.Second
 )
 
 // silences decides which zones do not answer. It is a state machine without clock and I/O.
@@ -19,6 +22,8 @@ type silences struct {
 	home  string
 	zones map[string]*silence
 	last  time.Time // of the last step
+	// unsettled is what Options.Unsettled says at present.
+	unsettled bool
 }
 
 // silence is what is known of one zone.
@@ -60,7 +65,10 @@ func (s *silences) step(now time.Time, all []string) (ask []string, out *Outage)
 	late := !s.last.IsZero() && now.Sub(s.last) > 2*Every
 	s.last = now
 	found := &Outage{Home: s.home}
-	own := false
+	own, allowed := false, limit
+	if s.unsettled {
+		allowed = unsettledLimit
+	}
 	for _, name := range all {
 		z := s.zone(name)
 		if now.Sub(z.heard) >= Every {
@@ -76,7 +84,7 @@ func (s *silences) step(now time.Time, all []string) (ask []string, out *Outage)
 		switch {
 		case name == s.home:
 			own = silent < limit/2
-		case silent >= limit || !z.from.IsZero() && silent >= longSilent:
+		case silent >= allowed || !z.from.IsZero() && silent >= longSilent:
 			if z.from.IsZero() {
 				z.from = z.asked
 			}

@@ -37,6 +37,9 @@ type Options struct {
 	// Heard, unless nil, is for how much longer than usual the machines of nodes have sent
 	// nothing at all: on a line that is full, answers are late.
 	Heard func() map[object.NodeID]time.Duration
+	// Unsettled, unless nil, reports whether the process is about to change its NATS server, or has
+	// just done so: then other zones may be silent although the line is good.
+	Unsettled func() bool
 }
 
 // Watch notices outages while somebody waits. Safe for concurrent use; nil notices none.
@@ -184,10 +187,11 @@ func (w *Watch) leave(this *waiter) {
 // step looks who gives no sign of life, tells those who wait, and asks. Another one follows as
 // long as somebody wants to know.
 func (w *Watch) step() {
-	zones, heard := w.zones(), w.heard()
+	zones, heard, unsettled := w.zones(), w.heard(), w.o.Unsettled != nil && w.o.Unsettled()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
+	w.known.unsettled = unsettled
 	for zone, at := range heard {
 		w.known.hear(zone, at)
 	}

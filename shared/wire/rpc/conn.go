@@ -138,6 +138,7 @@ type Conn struct {
 	running sync.WaitGroup // the dispatcher, goHome and watch
 
 	joined atomic.Int64 // when the server should have taken in all subjects after a reconnection, in Unix ns
+	pinged atomic.Int64 // since when watch waits for the server, in Unix ns; 0: watch does not
 }
 
 var (

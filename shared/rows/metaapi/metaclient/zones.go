@@ -20,8 +20,9 @@ type Zones struct {
 	Home string
 	// Zone is that of a node, "" if it is not known.
 	Zone func(object.NodeID) string
-	// Heard is that of outage.Options.
-	Heard func() map[object.NodeID]time.Duration
+	// Heard and Unsettled are those of outage.Options.
+	Heard     func() map[object.NodeID]time.Duration
+	Unsettled func() bool
 }
 
 // far reports whether a node is known to stand in another zone.
@@ -38,6 +39,7 @@ func (c *Client) watchZones(z Zones) {
 	c.zone = z.Zone
 	c.outages = outage.New(outage.Options{
 		Home: z.Home, Zone: z.Zone, Heard: func() map[object.NodeID]time.Duration { return c.heard(z) }, Ask: c.greet,
+		Unsettled: z.Unsettled,
 		Nodes: func() []object.NodeID {
 			if ring := c.place().ring; ring != nil {
 				return ring.Nodes
