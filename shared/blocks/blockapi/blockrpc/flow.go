@@ -86,10 +86,10 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 			nodes = append(nodes, node)
 		}
 	}
-	nodes, full = h.narrow(q, nodes, full, n, c.opts.Far)
+	nodes, full = h.narrow(q, nodes, full, n)
 	switch {
 	case q.enough(nodes):
-		nodes, to.once = h.once(q, nodes, n, c.opts.Far)
+		nodes, to.once = h.once(q, nodes, n)
 		for _, node := range absent {
 			if to.once && c.opts.Far(node) {
 				continue // a word tells as well whether it is back
@@ -99,7 +99,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 			}
 		}
 	case !q.enough(slices.Concat(nodes, full)) && q.enough(slices.Concat(nodes, absent)):
-		nodes, to.once = h.once(q, slices.Concat(nodes, absent), n, c.opts.Far) // there is nobody else
+		nodes, to.once = h.once(q, slices.Concat(nodes, absent), n) // there is nobody else
 	default:
 		if first {
 			h.awaited = full
@@ -115,11 +115,7 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to chosen, ok bool) {
 	}
 	if to.nodes = nodes; to.once {
 		to.lost = h.turn.lost
-		others := slices.DeleteFunc(h.candidates(q), func(n object.NodeID) bool { return !c.opts.Far(n) || slices.Contains(nodes, n) })
-		if t := h.turn; !t.called && len(others) > 0 && !h.record(t.node).absent() {
-			h.turn.called = true
-			c.sends.Go(func() { c.callRoll(t, others) })
-		}
+		c.beginRollCall(q, nodes)
 	}
 	return to, true
 }

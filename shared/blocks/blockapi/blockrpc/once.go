@@ -107,8 +107,8 @@ func (t turn) lasts(r *record) bool {
 
 // narrow leaves of the nodes with room and of the full ones those that a block goes to where lines
 // are slow. The caller holds mu.
-func (h *health) narrow(q *quorum, nodes, full []object.NodeID, n int64, far func(object.NodeID) bool) (_, _ []object.NodeID) {
-	some, once := h.once(q, slices.Concat(nodes, full), n, far)
+func (h *health) narrow(q *quorum, nodes, full []object.NodeID, n int64) (_, _ []object.NodeID) {
+	some, once := h.once(q, slices.Concat(nodes, full), n)
 	if !once || !q.enough(some) {
 		return nodes, full
 	}
@@ -139,12 +139,12 @@ func (h *health) stalled(flying, others []object.NodeID, b blockapi.Block, once 
 
 // once leaves out of nodes those that are to fetch a block of n bytes by themselves, and
 // reports whether any node of another zone is. The caller holds mu.
-func (h *health) once(q *quorum, nodes []object.NodeID, n int64, far func(object.NodeID) bool) (some []object.NodeID, is bool) {
+func (h *health) once(q *quorum, nodes []object.NodeID, n int64) (some []object.NodeID, is bool) {
 	var away []object.NodeID
 	for _, node := range nodes {
 		r := h.record(node)
 		switch {
-		case !far(node) || time.Since(r.earlier) < earlierFor:
+		case !h.far(node) || time.Since(r.earlier) < earlierFor:
 			some = append(some, node)
 		case r.rate > 0 && float64(n)/r.rate < dear.Seconds():
 			return nodes, false

@@ -20,6 +20,20 @@ import (
 // or more. Bytes of the block that arrive meanwhile count as an answer.
 const lagTrips, leastLag = 4, 400 * time.Millisecond
 
+// beginRollCall starts the roll call of the present turn, once. A block goes to the chosen nodes.
+// The caller holds health.mu.
+func (c *Client) beginRollCall(q *quorum, chosen []object.NodeID) {
+	h, t := c.health, c.health.turn
+	if t.called || h.record(t.node).absent() {
+		return
+	}
+	others := slices.DeleteFunc(h.candidates(q), func(n object.NodeID) bool { return !h.far(n) || slices.Contains(chosen, n) })
+	if len(others) > 0 {
+		h.turn.called = true
+		c.sends.Go(func() { c.callRoll(t, others) })
+	}
+}
+
 // callRoll closes t.lost if the node of the turn is away and one of the others is not.
 func (c *Client) callRoll(t turn, others []object.NodeID) {
 	ring := c.ring()
