@@ -43,7 +43,10 @@ func parseFields(line []byte, word string) (f fields, ok bool) {
 	object, ok := bytes.CutPrefix(line, []byte(word+" "))
 	d := json.NewDecoder(bytes.NewReader(object))
 	d.UseNumber()
-	return f, ok && d.Decode(&f) == nil && f != nil
+	if !ok || d.Decode(&f) != nil {
+		return nil, false
+	}
+	return f, f != nil
 }
 
 func (f fields) text(name string) string {

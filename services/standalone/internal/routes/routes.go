@@ -21,6 +21,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -343,10 +345,7 @@ func (r *route) answerPulse() {
 	r.mu.Lock()
 	r.pulseOwed = true
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	patience.Wake(r.wake)
 }
 
 // tell writes to the local server. The caller holds inMu.
