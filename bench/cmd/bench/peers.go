@@ -66,6 +66,7 @@ func servers() []server {
 		{name: threeCopies, separate: true, promise: "3 copies, 2 of them synced", node: "blocks-3", start: func(ctx context.Context, s *side, o options) error {
 			return s.startCluster(ctx, o, filepath.Join(s.dir, "data"), 3)
 		}},
+		{name: "Hangar, 3 machines", separate: true, promise: "3 copies, 2 of them synced", start: startMachines},
 		{name: "Garage, 3 nodes", separate: true, promise: "3 copies, not synced", rival: threeCopies, program: "garage", node: "garage-3", start: startGarage(3, false)},
 		{name: "Garage, 3 nodes, fsync", separate: true, promise: "3 copies, 2 of them synced", rival: threeCopies, writesOnly: true, program: "garage", start: startGarage(3, true)},
 		{name: "MinIO, 4 nodes", separate: true, promise: "2 parts and 2 of parity, synced", rival: threeCopies, program: "minio", start: startMinIO(4)},
