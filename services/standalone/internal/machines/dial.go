@@ -8,6 +8,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"hangar.example/hangar.git/shared/wire/rpc/stream"
 )
 
 const (
@@ -196,7 +198,7 @@ func (n *Network) dial(ctx context.Context, addr string, to ID) (*tls.Conn, erro
 // secure begins TLS with a machine, and makes sure that it is the one which was meant. It
 // closes c if not.
 func (n *Network) secure(ctx context.Context, c net.Conn, to ID) (*tls.Conn, error) {
-	s := tls.Client(c, n.tls)
+	s := tls.Client(stream.Batched(c), n.tls)
 	err := s.HandshakeContext(ctx)
 	if err == nil {
 		var id ID

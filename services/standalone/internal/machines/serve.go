@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"hangar.example/hangar.git/shared/wire/rpc/stream"
 )
 
 func (n *Network) accept(ctx context.Context) {
@@ -40,7 +42,7 @@ func (n *Network) meet(ctx context.Context, raw net.Conn) {
 		}
 	}
 	defer leave()
-	c := tls.Server(raw, n.tls)
+	c := tls.Server(stream.Batched(raw), n.tls)
 	id, err := ID{}, raw.SetDeadline(time.Now().Add(helloTimeout))
 	if err == nil {
 		err = c.HandshakeContext(ctx)

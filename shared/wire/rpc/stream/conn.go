@@ -3,7 +3,6 @@ package stream
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -53,6 +52,9 @@ type Frame struct {
 // time; deadlines and Abort work from others.
 type Conn struct {
 	net.Conn
+	// raw is the connection below TLS; batch lies between the two, or is nil.
+	raw   net.Conn
+	batch *batched
 	in    *bufio.Reader
 	out   []byte // for the beginning of a frame
 	files *files // nil where none can come
@@ -80,27 +82,30 @@ func (c *Conn) End() {
 
 // Abort closes the connection at once: what was not sent yet never is.
 func (c *Conn) Abort() {
-	raw := c.raw()
-	if t, ok := raw.(*net.TCPConn); ok {
+	if t, ok := c.raw.(*net.TCPConn); ok {
 		_ = t.SetLinger(0) // fails only when it is closed already
 	}
-	_ = raw.Close() // a second time, perhaps
+	_ = c.raw.Close() // a second time, perhaps
 	c.abort()
 }
 
-// raw is the connection below TLS. Where a third machine passes it on, that is TLS within TLS.
-func (c *Conn) raw() net.Conn {
-	raw := c.Conn
-	for t, ok := raw.(*tls.Conn); ok; t, ok = raw.(*tls.Conn) {
-		raw = t.NetConn()
+// layer is a connection that rests on another, as TLS does.
+type layer interface{ NetConn() net.Conn }
+
+// lowest returns the connection below all layers, and the layer that batches, if there is one.
+// Where a third machine passes a connection on, there is TLS within TLS.
+func lowest(c net.Conn) (raw net.Conn, b *batched) {
+	for l, ok := c.(layer); ok; l, ok = c.(layer) {
+		b, _ = l.(*batched)
+		c = l.NetConn()
 	}
-	return raw
+	return c, b
 }
 
 // Taken is how many bytes the other side's machine has taken and sent so far; always 0 where
 // that is not known.
 func (c *Conn) Taken() int64 {
-	if t, ok := c.raw().(*net.TCPConn); ok {
+	if t, ok := c.raw.(*net.TCPConn); ok {
 		return taken(t)
 	}
 	return 0
@@ -110,7 +115,7 @@ func (c *Conn) Taken() int64 {
 // even an acknowledgement.
 // It is false where that is not known, and once the connection is closed.
 func (c *Conn) Silent() (time.Duration, bool) {
-	if t, ok := c.raw().(*net.TCPConn); ok {
+	if t, ok := c.raw.(*net.TCPConn); ok {
 		return silent(t)
 	}
 	return 0, false
@@ -118,7 +123,8 @@ func (c *Conn) Silent() (time.Duration, bool) {
 
 func newConn(c net.Conn, until time.Time) *Conn {
 	ctx, abort := context.WithCancel(context.Background())
-	return &Conn{Conn: c, in: bufio.NewReaderSize(c, 8<<10), Until: until, sameUser: sameUser(c), aborted: ctx.Done(), abort: abort}
+	raw, batch := lowest(c)
+	return &Conn{Conn: c, raw: raw, batch: batch, in: bufio.NewReaderSize(c, 8<<10), Until: until, sameUser: sameUser(c), aborted: ctx.Done(), abort: abort}
 }
 
 // Send writes a frame. The payload goes as it is, without a copy.
@@ -131,11 +137,18 @@ func (c *Conn) Send(f Frame) error {
 		_, err := c.Write(b)
 		return err
 	}
-	if t, ok := c.raw().(*net.TCPConn); ok && len(f.Payload) >= bulkBytes {
+	if t, ok := c.raw.(*net.TCPConn); ok && len(f.Payload) >= bulkBytes {
 		return outward.write(c, t, b, f.Payload)
 	}
-	both := net.Buffers{b, f.Payload}
-	_, err = both.WriteTo(c.Conn)
+	return c.writeAll(b, f.Payload)
+}
+
+// writeAll writes a frame as fast as the other side takes it.
+func (c *Conn) writeAll(head, payload []byte) error {
+	if c.batch != nil {
+		c.batch.coming.Store(int64(len(head) + len(payload))) // TLS only adds to them
+	}
+	_, err := (&net.Buffers{head, payload}).WriteTo(c.Conn)
 	return err
 }
 

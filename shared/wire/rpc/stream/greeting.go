@@ -155,7 +155,7 @@ func introduce(ctx context.Context, c net.Conn, v Invitation) (net.Conn, error) 
 	if v.Encrypted {
 		// The certificate says nothing: the proofs below are bound to this session,
 		// and who sits in the middle cannot make them.
-		t := tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, ServerName: "hangar"})
+		t := tls.Client(Batched(c), &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, ServerName: "hangar"})
 		if err := t.HandshakeContext(ctx); err != nil {
 			return nil, err
 		}
@@ -201,7 +201,7 @@ func greet(c net.Conn, conf *tls.Config, find func(id []byte) (secret []byte)) (
 		if conf == nil {
 			return nil, nil, errRefused
 		}
-		t := tls.Server(c, conf)
+		t := tls.Server(Batched(c), conf)
 		if err := t.Handshake(); err != nil { //nolint:noctx // the deadline above bounds it
 			return nil, nil, err
 		}

@@ -57,20 +57,18 @@ type limits struct {
 
 // write writes a frame to a connection that rests on c, at the rate of the line that c is on.
 func (l *lines) write(s *Conn, c *net.TCPConn, head, payload []byte) error {
-	w := s.Conn
 	to, f := l.begin(c, !s.answers)
 	if f == nil {
-		_, err := (&net.Buffers{head, payload}).WriteTo(w)
-		return err
+		return s.writeAll(head, payload)
 	}
 	defer to.end(f)
-	if _, err := w.Write(head); err != nil {
+	if _, err := s.Write(head); err != nil {
 		return err
 	}
 	for len(payload) > 0 {
 		n, err := to.await(f, len(payload), s.aborted)
 		if err == nil {
-			_, err = w.Write(payload[:n])
+			_, err = s.Write(payload[:n])
 		}
 		if err != nil {
 			return err

@@ -38,12 +38,17 @@ func dialLocally(ctx context.Context, v Invitation) (net.Conn, error) {
 	return dial(ctx, v, way, v.Local)
 }
 
+// localBuffer lets a block be sent in one piece. TCP finds such a size by itself; a local socket
+// keeps 208 KiB, and each fifth of a block would wake both processes.
+const localBuffer = 1 << 20
+
 // newLocal is newConn for the caller's end of a local connection.
 func newLocal(c net.Conn, until time.Time) *Conn {
 	u, ok := c.(*net.UnixConn)
 	if !ok {
 		return newConn(c, until)
 	}
+	_ = u.SetWriteBuffer(localBuffer) // advice, which the system may cut
 	from := &files{UnixConn: u, fd: -1}
 	s := newConn(c, until)
 	s.files = from

@@ -76,6 +76,9 @@ func TestExchange(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Close()
+			if _, tcp := s.raw.(*net.TCPConn); tcp == c.local || (s.batch != nil) != (name == "encrypted") {
+				t.Errorf("the connection rests on %T, batched: %v", s.raw, s.batch != nil)
+			}
 			for _, n := range []int{0, 1, 100_000, MaxPayloadBytes} {
 				want := Frame{Status: 3, Trace: []byte("trace"), Head: []byte("head"), Budget: 5 * time.Second, Payload: make([]byte, n)}
 				_, _ = rand.Read(want.Payload) // never fails

@@ -1,0 +1,94 @@
+package stream
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"testing"
+)
+
+// tape is a connection that reads what was written to it, and counts the calls.
+type tape struct {
+	net.Conn
+	bytes         bytes.Buffer
+	reads, writes int
+	broken        error
+}
+
+func (t *tape) Read(p []byte) (int, error) {
+	t.reads++
+	return t.bytes.Read(p)
+}
+
+func (t *tape) Write(p []byte) (int, error) {
+	if t.writes++; t.broken != nil {
+		return 0, t.broken
+	}
+	return t.bytes.Write(p)
+}
+
+// TestBatchedHoldsNothingBack: in whatever pieces a frame is written and read, and however much
+// TLS adds to it, all is sent with the last piece and no buffer is kept.
+func TestBatchedHoldsNothingBack(t *testing.T) {
+	for seed := range uint64(200) {
+		source := rand.NewChaCha8([32]byte{byte(seed)})
+		rng, below := rand.New(source), new(tape) //nolint:gosec // the same each time
+		b := &batched{Conn: below}
+		for range 3 {
+			want := make([]byte, 1+rng.IntN(1<<rng.IntN(21)))
+			_, _ = source.Read(want) // never fails
+			b.coming.Store(int64(len(want) - rng.IntN(len(want))))
+			for rest := want; len(rest) > 0; {
+				n, err := b.Write(rest[:1+rng.IntN(min(len(rest), 1<<rng.IntN(20)))])
+				if rest = rest[n:]; err != nil {
+					t.Fatal(err)
+				}
+			}
+			got := make([]byte, len(want))
+			for rest := got; len(rest) > 0; {
+				n, err := b.Read(rest[:1+rng.IntN(min(len(rest), 1<<rng.IntN(20)))])
+				if rest = rest[n:]; err != nil {
+					t.Fatalf("seed %d: %d bytes are missing: %v", seed, len(rest), err)
+				}
+			}
+			if !bytes.Equal(got, want) || b.unsent != nil || b.in != nil {
+				t.Fatalf("seed %d: other bytes came, or a buffer is kept", seed)
+			}
+		}
+	}
+}
+
+func TestBatchedSavesCalls(t *testing.T) {
+	const record, block = 16 << 10, 1 << 20
+	below := new(tape)
+	b := &batched{Conn: below}
+	b.coming.Store(block)
+	for piece := range slices.Chunk(make([]byte, block), record) {
+		if _, err := b.Write(piece); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range block / record {
+		if _, err := io.ReadFull(b, make([]byte, record)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if below.writes != 4 || below.reads != 5 {
+		t.Errorf("a block took %d writes and %d reads, want 4 and 5", below.writes, below.reads)
+	}
+}
+
+func TestBatchedReportsErrors(t *testing.T) {
+	b := &batched{Conn: &tape{broken: io.ErrClosedPipe}, more: true}
+	b.coming.Store(2)
+	_, _ = b.Write([]byte{1}) // which only gathers
+	if _, err := b.Write([]byte{2}); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("the last write: %v", err)
+	}
+	if _, err := b.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("a read at the end: %v", err)
+	}
+}
