@@ -141,7 +141,7 @@ type Rows interface {
 	// GetMany reads rows, each as Get does. The answers are in the order of
 	// keys; rows that the same nodes hold share their messages.
 	GetMany(ctx context.Context, keys []RowKey) []Got
-	// UpdateMany changes rows, each as Update does and on its own: some may be
+	// UpdateMany changes rows, each as Update or Put does and on its own: some may be
 	// written and others not. The keys must differ: a second change of one is
 	// Invalid. The answers are in the order of the changes.
 	UpdateMany(ctx context.Context, changes []Change) []Changed
@@ -162,10 +162,13 @@ type Got struct {
 	Err error
 }
 
-// Change is one conditional write of UpdateMany.
+// Change is one write of UpdateMany.
 type Change struct {
 	Key    RowKey
 	Decide Update
+	// Blind has Value written as by Put, in place of asking Decide.
+	Blind bool
+	Value *Value
 }
 
 // Changed is one answer of UpdateMany.

@@ -136,13 +136,13 @@ func (c Common) Sort(ctx context.Context, from string, offer Offer) (sorted int,
 			return 0, "", err
 		}
 	}
-	keys := make([]metaapi.RowKey, len(rows))
+	deletions := make([]metaapi.Change, len(rows))
 	for i, row := range rows {
-		keys[i] = c.row(row.Key, row.Sub)
+		deletions[i] = metaapi.Change{Key: c.row(row.Key, row.Sub), Blind: true}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
-	return len(rows), next, remove(ctx, c.Rows, keys)
+	return len(rows), next, updateAll(ctx, c.Rows, deletions)
 }
 
 func (c Common) from(key string) metaapi.Range {
@@ -163,8 +163,7 @@ func (q *Queue) keep(ctx context.Context, left []Entry) error {
 		if err != nil {
 			return err
 		}
-		value := metaapi.NoteValue(text)
-		changes[i] = metaapi.Change{Key: q.row(e.Key, e.Sub), Decide: func(metaapi.Row) (*metaapi.Value, error) { return value, nil }}
+		changes[i] = metaapi.Change{Key: q.row(e.Key, e.Sub), Blind: true, Value: metaapi.NoteValue(text)}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
 	defer cancel()
@@ -274,6 +273,9 @@ func (q *Queue) Withdraw(ctx context.Context, unsorted []Entry) error {
 	}
 	return updateAll(ctx, q.Rows, changes)
 }
+
+// errGone ends the change of a row that is not there.
+var errGone = errors.New("the row is gone")
 
 // updateAll makes changes, and returns the error of one that failed. errGone is no failure.
 func updateAll(ctx context.Context, rows metaapi.Rows, changes []metaapi.Change) (failed error) {

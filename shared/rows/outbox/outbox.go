@@ -11,7 +11,6 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"hash/fnv"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -189,21 +188,13 @@ func goOn(from string, page []metaapi.Entry) string {
 	return from + "\x00"
 }
 
-// errGone ends the removal of a row that is not there.
-var errGone = errors.New("it is gone")
-
-// Take takes changes out.
+// Take takes changes out. A row is always about the same change, so nothing is read first.
 func (q *Queue) Take(ctx context.Context, done []Entry) error {
-	keys := make([]metaapi.RowKey, len(done))
+	deletions := make([]metaapi.Change, len(done))
 	for i, e := range done {
-		keys[i] = q.row(e.Key, e.Sub)
+		deletions[i] = metaapi.Change{Key: q.row(e.Key, e.Sub), Blind: true}
 	}
-	return remove(ctx, q.Rows, keys)
-}
-
-func remove(ctx context.Context, rows metaapi.Rows, keys []metaapi.RowKey) error {
-	_, err := metaapi.Remove(ctx, rows, keys)
-	return err
+	return updateAll(ctx, q.Rows, deletions)
 }
 
 // Waiting is how many changes wait in the own outbox, and their bytes. Readers that share an

@@ -65,7 +65,12 @@ func (c *Client) UpdateMany(ctx context.Context, changes []metaapi.Change) []met
 	once := make([]*operation, 0, len(changes))
 	keys := make(map[metaapi.RowKey]bool, len(changes))
 	for i := range changes {
-		o := &operation{Client: c, key: &changes[i].Key, co: c.update(changes[i].Decide)}
+		o := &operation{Client: c, key: &changes[i].Key}
+		if changes[i].Blind {
+			o.co = register.NewPut(c.clock, c.timing, changes[i].Value)
+		} else {
+			o.co = c.update(changes[i].Decide)
+		}
 		if ops[i] = o; keys[*o.key] {
 			o.failed = fault.New(fault.Invalid, "a row is changed twice at once")
 			continue

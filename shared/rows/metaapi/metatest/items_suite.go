@@ -24,6 +24,7 @@ import (
 // metaapi.Rows. fresh returns an empty table each time it is called.
 func RunItems(t *testing.T, fresh func(t *testing.T) metaapi.ItemRows) {
 	t.Run("Many", func(t *testing.T) { testMany(t, fresh(t)) })
+	t.Run("ManyBlind", func(t *testing.T) { testManyBlind(t, fresh(t)) })
 	t.Run("ManyErrors", func(t *testing.T) { testManyErrors(t, fresh(t)) })
 	t.Run("ManyRaces", func(t *testing.T) { testManyRaces(t, fresh(t)) })
 	t.Run("KeyRanges", func(t *testing.T) { testKeyRanges(t, fresh(t)) })
@@ -92,6 +93,31 @@ func mustSet(t *testing.T, rows metaapi.ItemRows, key, round string, subs ...str
 // wholeBytes compares bodies as a whole: byte by byte takes seconds, with which
 // the time of the writes under way runs out.
 var wholeBytes = cmp.Comparer(bytes.Equal)
+
+// testManyBlind: blind changes write and delete whatever was there, also beside conditional ones.
+func testManyBlind(t *testing.T, rows metaapi.ItemRows) {
+	mustSet(t, rows, "k", " before", "replaced", "deleted", "decided")
+	want := map[string]string{"replaced": "blind", "new": "blind", "deleted": "", "missing": "", "decided": "conditional"}
+	mustChange(t, rows,
+		metaapi.Change{Key: itemKey("k", "replaced"), Blind: true, Value: itemValue("blind")},
+		metaapi.Change{Key: itemKey("k", "new"), Blind: true, Value: itemValue("blind")},
+		setTo(itemKey("k", "decided"), itemValue("conditional")),
+		metaapi.Change{Key: itemKey("k", "deleted"), Blind: true},
+		metaapi.Change{Key: itemKey("k", "missing"), Blind: true})
+	for sub, text := range want {
+		row, err := rows.Get(patient(t), itemKey("k", sub))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		if row.Value != nil {
+			got = itemText(t, row.Value.Head)
+		}
+		if got != text {
+			t.Errorf("%s holds %q, want %q", sub, got, text)
+		}
+	}
+}
 
 func testMany(t *testing.T, rows metaapi.ItemRows) {
 	if got := rows.GetMany(patient(t), nil); len(got) != 0 {

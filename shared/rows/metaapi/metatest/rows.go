@@ -132,7 +132,11 @@ func UpdateMany(ctx context.Context, t metaapi.Rows, changes []metaapi.Change) [
 			continue
 		}
 		seen[c.Key] = true
-		all[i].Written, all[i].Err = t.Update(ctx, c.Key, c.Decide)
+		if c.Blind {
+			all[i].Written, all[i].Err = t.Put(ctx, c.Key, c.Value)
+		} else {
+			all[i].Written, all[i].Err = t.Update(ctx, c.Key, c.Decide)
+		}
 	}
 	return all
 }
