@@ -41,7 +41,9 @@ type View struct {
 	keys    *memory[catalog.Key]
 	buckets *memory[catalog.Bucket]
 	aliases *memory[catalog.Alias]
-	long    *sync.Map // key id → []named that took long to find
+	// found are the buckets that were looked for last: a request asks for its bucket many times.
+	found [32]atomic.Pointer[foundBucket]
+	long  *sync.Map // key id → []named that took long to find
 }
 
 // LocalAlias is a name that one key gives a bucket.
@@ -89,10 +91,23 @@ func (v *View) has(id object.BucketID) bool {
 
 // Bucket returns a bucket by id, nil when there is none.
 func (v *View) Bucket(id object.BucketID) *catalog.Bucket {
-	if s, ok := get(v.records, keyOfBucket(id)); ok && s.there() {
-		return v.buckets.read(s, v.Seals())
+	slot := &v.found[int(id[len(id)-1])%len(v.found)]
+	f := slot.Load()
+	if f == nil || f.id != id {
+		s, ok := get(v.records, keyOfBucket(id))
+		if !ok || !s.there() {
+			return nil
+		}
+		f = &foundBucket{id, s}
+		slot.Store(f)
 	}
-	return nil
+	return v.buckets.read(f.record, v.Seals())
+}
+
+// foundBucket is the record of a bucket in one View.
+type foundBucket struct {
+	id     object.BucketID
+	record stored
 }
 
 // Alias returns the bucket with a global alias, nil when there is none.

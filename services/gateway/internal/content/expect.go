@@ -140,10 +140,10 @@ func (x *expectations) readChecksum(h sigv4.Headers) error {
 // client that sends one must not believe that it was checked.
 func refuseUnknown(h sigv4.Headers) error {
 	for i := range h {
-		name := strings.ToLower(h[i].Name)
-		if !strings.HasPrefix(name, "x-amz-checksum-") {
+		if !h[i].HasPrefix("x-amz-checksum-") {
 			continue
 		}
+		name := strings.ToLower(h[i].Name)
 		switch name {
 		case "x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-checksum-mode":
 			continue // not values

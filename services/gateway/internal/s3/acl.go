@@ -101,13 +101,12 @@ func (a *API) aclHeaders(headers sigv4.Headers) (list acl, given bool, err error
 	canned, _ := headers.Get(hdrACL)
 	granted := false
 	for _, h := range headers {
-		name := strings.ToLower(h.Name)
-		permission, ok := strings.CutPrefix(name, grantPrefix)
-		if !ok || h.Value == "" {
+		if !h.HasPrefix(grantPrefix) || h.Value == "" {
 			continue
 		}
 		granted = true
-		permission = strings.ToUpper(strings.ReplaceAll(permission, "-", "_"))
+		name := strings.ToLower(h.Name)
+		permission := strings.ToUpper(strings.ReplaceAll(name[len(grantPrefix):], "-", "_"))
 		for grantee := range strings.SplitSeq(h.Value, ",") {
 			kind, who, ok := strings.Cut(strings.TrimSpace(grantee), "=")
 			if !ok || !slices.Contains([]string{"id", "uri", "emailaddress"}, strings.ToLower(kind)) {

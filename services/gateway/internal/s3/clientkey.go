@@ -4,10 +4,12 @@ import (
 	"crypto/md5"
 	"encoding/base64"
 	"net/http"
+	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -38,6 +40,9 @@ func (c *call) clientKeys() (err error) {
 
 // clientKey reads the key whose headers begin so; nil if there are none.
 func (c *caller) clientKey(prefix string) (*clientkey.Key, error) {
+	if !slices.ContainsFunc(c.headers, func(h sigv4.Header) bool { return h.HasPrefix(prefix) }) {
+		return nil, nil //nolint:nilnil // the nil Key encrypts nothing
+	}
 	algorithm, a := c.headers.Get(prefix + "algorithm")
 	encoded, k := c.headers.Get(prefix + "key")
 	sum, s := c.headers.Get(prefix + "key-MD5")

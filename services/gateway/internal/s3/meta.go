@@ -81,11 +81,11 @@ func (r *request) userMetadata() (map[string]string, error) {
 	var user map[string]string
 	total := 0
 	for i := range r.headers {
-		name := strings.ToLower(r.headers[i].Name)
-		short, ok := strings.CutPrefix(name, metaPrefix)
-		if !ok {
+		if !r.headers[i].HasPrefix(metaPrefix) {
 			continue
 		}
+		name := strings.ToLower(r.headers[i].Name)
+		short := name[len(metaPrefix):]
 		if short == "" || !visible(short) || strings.ContainsAny(short, " :") {
 			return nil, fail(invalidArgument, "The metadata name %q is not valid.", name)
 		}

@@ -9,6 +9,11 @@ import (
 // Header is one header line as it came. Name may be in any case.
 type Header struct{ Name, Value string }
 
+// HasPrefix reports whether the header's name begins with prefix, in any case.
+func (h Header) HasPrefix(prefix string) bool {
+	return len(h.Name) >= len(prefix) && strings.EqualFold(h.Name[:len(prefix)], prefix)
+}
+
 // Headers are the header lines of a request in the order they came, repeated
 // ones not merged.
 type Headers []Header
