@@ -66,7 +66,7 @@ type Config struct {
 	Drain          time.Duration   `env:"HANGAR_S3_DRAIN" envDefault:"0s" desc:"How long a gateway that is told to stop continues to serve while /health already fails, so that load balancers send new requests elsewhere"`
 	InlineBytes    config.Bytes    `env:"HANGAR_INLINE_BYTES" envDefault:"32768" desc:"Largest object in bytes that is stored with its metadata instead of in blocks; 1024 at most while the layout has a witness"`
 	BlockBytes     config.Bytes    `env:"HANGAR_BLOCK_BYTES" envDefault:"1048576" desc:"Size in bytes of the blocks that larger objects are cut into"`
-	WriteMemory    config.Bytes    `env:"HANGAR_WRITE_MEMORY" envDefault:"75497472" desc:"Memory for data that is being written to block nodes, in bytes or as 72MiB"`
+	WriteMemory    config.Bytes    `env:"HANGAR_WRITE_MEMORY" envDefault:"67108864" desc:"Memory for data that is being written to block nodes, in bytes or as 64MiB"`
 	TraceNames     bool            `env:"HANGAR_TRACE_NAMES" envDefault:"false" desc:"Include the names of buckets and keys in traces. Everybody who can read the traces then sees them"`
 	K2VAddr        string          `env:"HANGAR_K2V_ADDR" envDefault:":3904" empty:"true" desc:"Address of the K2V API; empty turns it off"`
 	K2VRequests    int             `env:"HANGAR_K2V_MAX_REQUESTS" envDefault:"512" desc:"K2V requests served at once, waiting polls not counted; more are answered with SlowDown"`
@@ -82,7 +82,7 @@ type Config struct {
 	AuditRequests  trail.Audited   `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Requests of clients that the audit log records: off, writes (those that may change something) or all"`
 	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
 	BucketLogAfter time.Duration   `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway gathers the lines of a bucket's log for one log object, from 1s to 1h. A crash loses these lines"`
-	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"75497472" desc:"Memory for data that is read ahead from block nodes, in bytes or as 72MiB"`
+	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"67108864" desc:"Memory for data that is read ahead from block nodes, in bytes or as 64MiB"`
 
 	// Seal is for process.Unlock: a gateway has the keys of its View.
 	Seal keyservice.Config

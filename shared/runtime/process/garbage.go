@@ -11,7 +11,7 @@ import (
 
 // Between two collections a process may at least allocate leastGarbage, and go on for leastPause.
 const (
-	leastGarbage = 10 << 20
+	leastGarbage = 4 << 20
 	leastPause   = 500 * time.Millisecond
 )
 

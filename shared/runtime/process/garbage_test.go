@@ -11,7 +11,7 @@ func TestGarbagePercent(t *testing.T) {
 	}{
 		"before the first collection": {0, 0, 0, 100},
 		"a small heap":                {4 * mib, 3 * mib, mib, 100},
-		"mostly blocks":               {100 * mib, 4 * mib, 10 * mib, 10},
+		"mostly blocks":               {100 * mib, mib, 2 * mib, 4},
 		"many small requests":         {100 * mib, 4 * mib, 140 * mib, 70},
 		"blocks and many requests":    {100 * mib, 20 * mib, mib, 40},
 		"a million buckets":           {500 * mib, 400 * mib, mib, 100},

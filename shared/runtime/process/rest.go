@@ -17,6 +17,8 @@ const (
 	// A process rests while it allocates less than restingBytes between two looks.
 	restingBytes = 2 << 20
 	looksAtRest  = 10 * time.Second
+	// startTakes is when a process has run most of the code that only its start needs.
+	startTakes = 2 * time.Second
 )
 
 // SaveMemory keeps the memory of the process close to what the process needs, until ctx ends:
@@ -24,6 +26,7 @@ const (
 func SaveMemory(ctx context.Context) {
 	new(pacer).pace(ctx)
 	go func() {
+		defer time.AfterFunc(startTakes, unmapProgram).Stop() // also where no rest ever comes
 		allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 		tick := time.NewTicker(looksAtRest)
 		defer tick.Stop()

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -50,6 +51,9 @@ func New(ctx context.Context, c Config, service, version string) (*Instance, err
 	tracers, stop, err := newTracers(ctx, logger, os.Getenv, service, version)
 	if err != nil {
 		return nil, fmt.Errorf("OpenTelemetry: %w", err)
+	}
+	if !c.Pprof {
+		runtime.MemProfileRate = 0
 	}
 	registry, health := prometheus.NewRegistry(), NewHealth()
 	registry.MustRegister(collectors.NewGoCollector(),

@@ -47,7 +47,7 @@ type Config struct {
 	// their way at once; 8 and 4.
 	WriteWindow, ReadWindow int
 	// WriteMemory and ReadMemory bound the block memory of all requests
-	// together, in bytes; 72 MiB each. Requests wait for a first block, and do
+	// together, in bytes; 64 MiB each. Requests wait for a first block, and do
 	// without read-ahead, when it is used up.
 	WriteMemory, ReadMemory int64
 	// MinPartBytes is the least size of a part that is not the last; 5 MiB.
@@ -126,8 +126,8 @@ func (c Config) withDefaults() Config {
 	orDefault(&c.PageBlocks, 1024)
 	orDefault(&c.WriteWindow, 8)
 	orDefault(&c.ReadWindow, 4)
-	orDefault(&c.WriteMemory, 72<<20)
-	orDefault(&c.ReadMemory, 72<<20)
+	orDefault(&c.WriteMemory, 64<<20)
+	orDefault(&c.ReadMemory, 64<<20)
 	orDefault(&c.MinPartBytes, MinPartBytes)
 	orDefault(&c.ClaimAfter, time.Minute)
 	orDefault(&c.Grace, 15*time.Minute)

@@ -36,7 +36,7 @@ type Options struct {
 	// not lost, only slow; four times AttemptTimeout by default.
 	ReadTimeout time.Duration
 	// StragglerBytes bounds the blocks on their way to one replica, and those held
-	// for replicas that have not acknowledged after a quorum has; 48 MiB by default.
+	// for replicas that have not acknowledged after a quorum has; 32 MiB by default.
 	// What is beyond is left to the repair.
 	StragglerBytes int64
 	// EncodeConcurrency is how many blocks are compressed or decompressed at
@@ -72,7 +72,7 @@ func (o *Options) fill() {
 		o.ReadTimeout = 4 * o.AttemptTimeout
 	}
 	if o.StragglerBytes <= 0 {
-		o.StragglerBytes = 48 << 20
+		o.StragglerBytes = 32 << 20
 	}
 	if o.EncodeConcurrency <= 0 {
 		o.EncodeConcurrency = runtime.GOMAXPROCS(0)
