@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,8 @@ type hook struct {
 	heard atomic.Int64
 	hangs bool
 	ended <-chan struct{}
+	// longest is the longest message so far.
+	longest atomic.Pointer[[]byte]
 }
 
 var hookBodies = sync.Pool{New: func() any { return new(bytes.Buffer) }}
@@ -58,9 +61,15 @@ func (h *hook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case <-h.ended:
 		}
 	default:
-		h.heard.Add(int64(bytes.Count(body.Bytes(), []byte(`quencer":`)))) // few bytes are a q
+		h.heard.Add(int64(eventsIn(body.Bytes())))
+		if before := h.longest.Load(); before == nil || len(*before) < body.Len() {
+			h.longest.Store(new(bytes.Clone(body.Bytes())))
+		}
 	}
 }
+
+// eventsIn counts the events in a message. Few bytes are a q.
+func eventsIn(message []byte) int { return bytes.Count(message, []byte(`quencer":`)) }
 
 // told is a server with targets, and what the server has done so far.
 type told struct {
@@ -121,7 +130,46 @@ func runTargets(ctx context.Context, o options) error {
 			}
 		}
 	}
-	return printTold(all)
+	if err := printTold(all); err != nil {
+		return err
+	}
+	for _, t := range all {
+		if len(t.hearing) > 1 {
+			return printSending(ctx, *t.hearing[0].longest.Load(), len(t.hearing), median(all[0].turns))
+		}
+	}
+	return nil
+}
+
+// printSending measures the floor of events: a finished message is posted to a webhook again and
+// again, while nothing is noted, listed or encoded. plain is a turn without targets.
+func printSending(ctx context.Context, message []byte, targets int, plain load.Result) error {
+	const messages = 10_000
+	web := httptest.NewServer(new(hook))
+	defer web.Close()
+	before, err := load.CPU(os.Getpid())
+	if err != nil {
+		return err
+	}
+	for range messages {
+		r, err := http.NewRequestWithContext(ctx, http.MethodPost, web.URL, bytes.NewReader(message))
+		if err != nil {
+			return err
+		}
+		answer, err := web.Client().Do(r)
+		if err != nil {
+			return err
+		}
+		answer.Body.Close()
+	}
+	after, err := load.CPU(os.Getpid())
+	if err != nil {
+		return err
+	}
+	perWrite := (after - before) * time.Duration(targets) / time.Duration(messages*eventsIn(message))
+	fmt.Printf("Sending alone, to %d webhooks on this machine, takes %s of processor time for each write: %.1f %% of all cores at the rate without targets.\n",
+		targets, perWrite.Round(100*time.Nanosecond), 100*perWrite.Seconds()*plain.PerSecond()/float64(runtime.NumCPU()))
+	return nil
 }
 
 // turn writes for a time, and waits until every target that hears has heard of every write and
