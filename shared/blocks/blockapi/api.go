@@ -61,6 +61,9 @@ type Block struct {
 	// just held against a checksum that was taken together with the hash: a
 	// receiver need not hash Data again. Hashed never travels.
 	Hashed bool
+	// DataSum is the XXH3-64 of Data if this process has just taken it, else 0. DataSum never
+	// travels.
+	DataSum uint64
 }
 
 // Released says that an owner has probably died. It is a hint: receivers

@@ -313,7 +313,9 @@ func (l *Log) appendAll(all []blockapi.Block, records []Entry, reserve int64) er
 	for i, b := range all {
 		e := &records[i]
 		*e = Entry{Hash: b.Hash, Encoding: b.Encoding, PlainBytes: b.PlainBytes}
-		e.StoredBytes, e.Checksum = int64(len(b.Data)), Checksum(b.Data)
+		if e.StoredBytes, e.Checksum = int64(len(b.Data)), b.DataSum; e.Checksum == 0 {
+			e.Checksum = Checksum(b.Data)
+		}
 		size, stored = size+e.RecordBytes(), stored+e.StoredBytes
 	}
 	if err := l.room(size + reserve); err != nil {

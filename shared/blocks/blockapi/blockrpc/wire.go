@@ -86,9 +86,11 @@ func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Bloc
 		return 0, o, b, err
 	}
 	b, err = blockFromWire(w.GetHash(), w.GetPlainBytes(), w.GetEncoding(), m.Payload)
-	// The sender has hashed the block, and the checksum says that block and hash arrived whole.
-	b.Hashed = m.Near || w.Checksum != nil && b.Encoding == blockapi.Plain && b.PlainBytes == int64(len(b.Data)) &&
-		w.GetChecksum() == *putSum(b.Hash, xxh3.Hash(b.Data))
+	if b.Hashed = m.Near; !m.Near && w.Checksum != nil && b.Encoding == blockapi.Plain && b.PlainBytes == int64(len(b.Data)) {
+		// The sender has hashed the block, and the checksum says that block and hash arrived whole.
+		b.DataSum = xxh3.Hash(b.Data)
+		b.Hashed = w.GetChecksum() == *putSum(b.Hash, b.DataSum)
+	}
 	return w.GetEpoch(), o, b, err
 }
 

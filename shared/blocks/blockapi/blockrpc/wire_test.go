@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -130,8 +131,12 @@ func TestWhichPutsAreHashed(t *testing.T) {
 		if m.Head, err = marshal(&w); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, got, err := putFromWire(m); err != nil || got.Hashed != c.trusted {
+		_, _, got, err := putFromWire(m)
+		if err != nil || got.Hashed != c.trusted {
 			t.Errorf("%s: trusted %v, %v", name, got.Hashed, err)
+		}
+		if (c.trusted || got.DataSum != 0) && got.DataSum != segment.Checksum(m.Payload) {
+			t.Errorf("%s: the block would be stored with the checksum %x", name, got.DataSum)
 		}
 	}
 }
