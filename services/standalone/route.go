@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/machines"
 	"hangar.example/hangar.git/services/standalone/internal/routes"
 	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/wire/rpc/stream"
 )
 
 // routesName is what leads to a machine's server of a seat.
@@ -75,10 +76,8 @@ func (k *carrier) serve(at string) {
 
 // carry passes a route on. TLS of the local server ends here; far is encrypted by the machines.
 func (k *carrier) carry(ctx context.Context, with machines.ID, local *tls.Conn, far net.Conn, dialed bool) {
-	if secure, ok := far.(*tls.Conn); ok {
-		if tcp, ok := secure.NetConn().(*net.TCPConn); ok {
-			_ = tcp.SetKeepAlivePeriod(routes.KeepAlive) // where that fails, more is sent than need be
-		}
+	if tcp := stream.TCP(far); tcp != nil {
+		_ = tcp.SetKeepAlivePeriod(routes.KeepAlive) // where that fails, more is sent than need be
 	}
 	known, _ := k.to.LoadOrStore(with, new(routes.Machine))
 	machine, _ := known.(*routes.Machine)
@@ -110,8 +109,11 @@ func (k *carrier) passOn(ctx context.Context, addr string, to machines.ID, quiet
 		name += quietPort
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil // another server on this machine leads there, too
+	for errors.Is(err, syscall.EADDRINUSE) { // another server on this machine leads there, too
+		if patience.Sleep(ctx, leadPause) != nil {
+			return nil //nolint:nilerr // the server ends
+		}
+		l, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	}
 	if err != nil {
 		return err

@@ -102,6 +102,13 @@ func lowest(c net.Conn) (raw net.Conn, b *batched) {
 	return c, b
 }
 
+// TCP returns the connection of TCP on which c rests, through all layers; nil if there is none.
+func TCP(c net.Conn) *net.TCPConn {
+	raw, _ := lowest(c)
+	t, _ := raw.(*net.TCPConn)
+	return t
+}
+
 // Taken is how many bytes the other side's machine has taken and sent so far; always 0 where
 // that is not known.
 func (c *Conn) Taken() int64 {

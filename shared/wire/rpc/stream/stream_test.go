@@ -76,7 +76,7 @@ func TestExchange(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer s.Close()
-			if _, tcp := s.raw.(*net.TCPConn); tcp == c.local || (s.batch != nil) != (name == "encrypted") {
+			if (TCP(s.Conn) == nil) != c.local || (s.batch != nil) != (name == "encrypted") {
 				t.Errorf("the connection rests on %T, batched: %v", s.raw, s.batch != nil)
 			}
 			for _, n := range []int{0, 1, 100_000, MaxPayloadBytes} {
