@@ -155,24 +155,24 @@ func streamInfo(ctx context.Context, t *testing.T, conn *rpc.Conn) *jetstream.St
 	return info
 }
 
-const stream = "KV_" + control.BucketName
+const controlStream = "KV_" + control.BucketName
 
 // forbidden are the subjects by which JetStream is told to change a stream, and
 // those that stand for the control state elsewhere.
 var forbidden = []string{
-	"$KV." + control.BucketName + ".cluster", "$JS.API.STREAM.CREATE." + stream, "$JS.API.STREAM.CREATE.thief", "$JS.API.STREAM.UPDATE." + stream,
-	"$JS.API.STREAM.DELETE." + stream, "$JS.API.STREAM.PURGE." + stream, "$JS.API.STREAM.MSG.DELETE." + stream, "$JS.API.STREAM.SNAPSHOT." + stream,
-	"$JS.API.STREAM.RESTORE." + stream, "$JS.API.STREAM.PEER.REMOVE." + stream, "$JS.API.STREAM.LEADER.STEPDOWN." + stream,
-	"$JS.API.CONSUMER.CREATE." + stream, "$JS.API.CONSUMER.CREATE." + stream + ".thief", "$JS.API.CONSUMER.DURABLE.CREATE." + stream + ".thief",
-	"$JS.API.CONSUMER.MSG.NEXT." + stream + ".thief", "$JS.API.META.LEADER.STEPDOWN", "$JS.API.SERVER.REMOVE", "$JS.API.ACCOUNT.PURGE." + broker.ControlAccount,
-	"$JS.ACK." + stream + ".thief.1.1.1.1.0", "$JS.hangar.API.STREAM.DELETE." + stream, "$SYS.REQ.ACCOUNT.PING",
+	"$KV." + control.BucketName + ".cluster", "$JS.API.STREAM.CREATE." + controlStream, "$JS.API.STREAM.CREATE.thief", "$JS.API.STREAM.UPDATE." + controlStream,
+	"$JS.API.STREAM.DELETE." + controlStream, "$JS.API.STREAM.PURGE." + controlStream, "$JS.API.STREAM.MSG.DELETE." + controlStream, "$JS.API.STREAM.SNAPSHOT." + controlStream,
+	"$JS.API.STREAM.RESTORE." + controlStream, "$JS.API.STREAM.PEER.REMOVE." + controlStream, "$JS.API.STREAM.LEADER.STEPDOWN." + controlStream,
+	"$JS.API.CONSUMER.CREATE." + controlStream, "$JS.API.CONSUMER.CREATE." + controlStream + ".thief", "$JS.API.CONSUMER.DURABLE.CREATE." + controlStream + ".thief",
+	"$JS.API.CONSUMER.MSG.NEXT." + controlStream + ".thief", "$JS.API.META.LEADER.STEPDOWN", "$JS.API.SERVER.REMOVE", "$JS.API.ACCOUNT.PURGE." + broker.ControlAccount,
+	"$JS.ACK." + controlStream + ".thief.1.1.1.1.0", "$JS.hangar.API.STREAM.DELETE." + controlStream, "$SYS.REQ.ACCOUNT.PING",
 	"hangar.control.changed.cluster", "_INBOX_control.x",
 }
 
 // directly says it outright. Every subject is refused.
 func directly(t *testing.T, g *guarded, nc *nats.Conn) {
 	t.Helper()
-	for _, body := range []string{"", `{"name":"thief","subjects":["x"],"sources":[{"name":"` + stream + `"}],"config":{"deliver_subject":"$KV.` + control.BucketName + `.cluster"}}`} {
+	for _, body := range []string{"", `{"name":"thief","subjects":["x"],"sources":[{"name":"` + controlStream + `"}],"config":{"deliver_subject":"$KV.` + control.BucketName + `.cluster"}}`} {
 		for _, subject := range forbidden {
 			refused(t, g, subject, func() error {
 				return nc.PublishMsg(&nats.Msg{Subject: subject, Reply: nc.NewInbox(), Data: []byte(body)})

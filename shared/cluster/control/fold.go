@@ -253,7 +253,7 @@ func (s *state) snapshot(old *View) *View {
 		Revision: s.revision, Access: s.access, Cluster: s.cluster, Layout: s.layout, Staged: s.staged,
 		History: s.history, Lease: s.lease, Ages: s.ages, Lines: s.lines, HadKeys: s.hadKeys,
 		records: s.records.Clone(), links: s.links.Clone(), keys: old.keys, buckets: old.buckets, aliases: old.aliases,
-		long: new(sync.Map), Backlog: s.backlog, keyring: s.keyring, roots: old.roots,
+		long: new(sync.Map), found: new(foundBuckets), Backlog: s.backlog, keyring: s.keyring, roots: old.roots,
 	}
 	s.changed = nil
 	return v

@@ -42,7 +42,7 @@ type View struct {
 	buckets *memory[catalog.Bucket]
 	aliases *memory[catalog.Alias]
 	// found are the buckets that were looked for last: a request asks for its bucket many times.
-	found [32]atomic.Pointer[foundBucket]
+	found *foundBuckets
 	long  *sync.Map // key id → []named that took long to find
 }
 
@@ -91,6 +91,9 @@ func (v *View) has(id object.BucketID) bool {
 
 // Bucket returns a bucket by id, nil when there is none.
 func (v *View) Bucket(id object.BucketID) *catalog.Bucket {
+	if v.records == nil {
+		return nil
+	}
 	slot := &v.found[int(id[len(id)-1])%len(v.found)]
 	f := slot.Load()
 	if f == nil || f.id != id {
@@ -103,6 +106,9 @@ func (v *View) Bucket(id object.BucketID) *catalog.Bucket {
 	}
 	return v.buckets.read(f.record, v.Seals())
 }
+
+// foundBuckets has a place for each bucket, which the bucket shares with others.
+type foundBuckets [32]atomic.Pointer[foundBucket]
 
 // foundBucket is the record of a bucket in one View.
 type foundBucket struct {
