@@ -12,15 +12,16 @@ const batchBytes = 256 << 10
 var batches = sync.Pool{New: func() any { return new([batchBytes]byte) }}
 
 // batched lies between TLS and TCP. TLS makes a system call for each record of 16 KiB, which costs
-// more than the encryption; batched makes one for many records. An idle connection has no buffer.
-// As TLS does it, one goroutine may read while another writes.
+// more than the encryption; batched makes one for many records, in buffers that it borrows meanwhile.
+// One goroutine may read while another writes.
 type batched struct {
 	net.Conn
 	// coming is how many bytes at least will be written without a pause.
 	coming atomic.Int64
 	unsent []byte
 
-	// in holds the bytes of unread. more says that the last read left bytes with the kernel.
+	// in holds the bytes of unread. more says that the last read was full, so that more
+	// bytes are likely to wait.
 	in     *[batchBytes]byte
 	unread []byte
 	more   bool
