@@ -65,11 +65,10 @@ var unbuilt = []demand{
 // refuseUnbuilt reports the first header that asks for what does not exist.
 func (a *API) refuseUnbuilt(b *catalog.Bucket, headers sigv4.Headers) error {
 	for i := range headers {
-		name, value := headers[i].Name, headers[i].Value
-		if len(name) < len(amzPrefix) || !strings.EqualFold(name[:len(amzPrefix)], amzPrefix) {
+		if !headers[i].HasPrefix(amzPrefix) {
 			continue
 		}
-		name = strings.ToLower(name)
+		name, value := strings.ToLower(headers[i].Name), headers[i].Value
 		if name == hdrACL || strings.HasPrefix(name, grantPrefix) {
 			if _, copies := headers.Get(hdrCopySource); copies > 0 {
 				continue // judged with what else the copy changes; see attributes
