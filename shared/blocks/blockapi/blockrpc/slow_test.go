@@ -38,11 +38,14 @@ func TestLinesThatStandStill(t *testing.T) {
 	t.Parallel()
 	const limit = 2 * time.Second
 	c, lines := direct(t, 3, 3, blockrpc.Options{WriteTimeout: limit, AttemptTimeout: limit})
-	lines[0].Rate.Store(1)
-	lines[1].Rate.Store(1)
+	for i, line := range lines[:2] {
+		line.Rate.Store(1)
+		// A block that finds no open connection goes over NATS when the greeting fails.
+		c.nodes[c.ids[i]].Before(down)
+	}
 	began := time.Now()
 	_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(5_000_000)) // more than sockets hold
 	if took := time.Since(began); !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Overloaded) || took > 5*limit {
-		t.Errorf("after %v: %v", took, err)
+		t.Errorf("after %v: %v; ways: %+v", took, err, c.caller.Ways())
 	}
 }
