@@ -73,11 +73,8 @@ func (s *Server) ConsolePath() string {
 }
 
 // console registers the web interface.
-func (s *Server) console() error {
-	files, err := console.Files()
-	if err != nil {
-		return err
-	}
+func (s *Server) console() {
+	load := sync.OnceValues(console.Files) // many processes never show the console
 	toConsole := func(c *fiber.Ctx) error { return c.Redirect(consolePath, http.StatusFound) }
 	s.app.Get("/", toConsole)
 	s.app.Get("/console", toConsole)
@@ -87,13 +84,16 @@ func (s *Server) console() error {
 	s.app.Get(consolePath+"me", s.me)
 	s.app.Post(consolePath+"sign", s.sign)
 	s.app.Get(consolePath+"*", func(c *fiber.Ctx) error {
+		files, err := load()
+		if err != nil {
+			return err
+		}
 		f := files[c.Params("*")]
 		if f == nil {
 			return &apiError{http.StatusNotFound, "NotFound", "the console has no such page"}
 		}
 		return s.sendFile(c, f)
 	})
-	return nil
 }
 
 func (s *Server) sendFile(c *fiber.Ctx, f *console.File) error {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/gofiber/fiber/v2"
 	"github.com/google/jsonschema-go/jsonschema"
@@ -184,12 +185,13 @@ func Document() ([]byte, error) {
 }
 
 // routes registers every operation. Anything else is an invalid request.
-func (s *Server) routes() error {
-	document, err := Document()
-	if err != nil {
-		return err
-	}
+func (s *Server) routes() {
+	describe := sync.OnceValues(Document) // takes longer than the rest of the start
 	s.app.Get("/v2/openapi.json", func(c *fiber.Ctx) error {
+		document, err := describe()
+		if err != nil {
+			return err
+		}
 		c.Set(fiber.HeaderContentType, fiber.MIMEApplicationJSON)
 		return c.Send(document)
 	})
@@ -202,7 +204,6 @@ func (s *Server) routes() error {
 	}
 	s.app.All("/v2/*", s.handler(without("other", invalid("the Admin API has no such operation"))))
 	s.app.Use(func(*fiber.Ctx) error { return invalid("there is nothing at this path; the Admin API is under /v2/") })
-	return nil
 }
 
 // without is an operation that always fails, whoever asks.

@@ -11,7 +11,6 @@ import (
 
 	"context"
 	"crypto/sha256"
-	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -140,9 +139,8 @@ func New(o Options) *Server {
 	s.app.Get("/health", s.health)
 	s.app.Get("/metrics", s.guardMetrics, adaptor.HTTPHandler(promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{})))
 	s.app.Get("/check", s.checkDomain)
-	if err := errors.Join(s.console(), s.routes()); err != nil {
-		panic(err)
-	}
+	s.console()
+	s.routes()
 	httpdeadline.Renew(s.app.Server(), ioTimeout)
 	return s
 }
