@@ -23,7 +23,9 @@ const (
 
 // SaveMemory keeps the memory of the process close to what the process needs, until ctx ends:
 // garbage is collected sooner, and a process that has come to rest gives back what the work took.
+// A program calls SaveMemory once, at its start.
 func SaveMemory(ctx context.Context) {
+	runtime.MemProfileRate = 0 // until HANGAR_PPROF asks for the profile, whose table takes memory
 	new(pacer).pace(ctx)
 	go func() {
 		defer time.AfterFunc(startTakes, unmapProgram).Stop() // also where no rest ever comes

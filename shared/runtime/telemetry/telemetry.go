@@ -52,8 +52,8 @@ func New(ctx context.Context, c Config, service, version string) (*Instance, err
 	if err != nil {
 		return nil, fmt.Errorf("OpenTelemetry: %w", err)
 	}
-	if !c.Pprof {
-		runtime.MemProfileRate = 0
+	if c.Pprof && runtime.MemProfileRate == 0 { // programs switch the heap's profile off at their start
+		runtime.MemProfileRate = 512 << 10 // Go's default
 	}
 	registry, health := prometheus.NewRegistry(), NewHealth()
 	registry.MustRegister(collectors.NewGoCollector(),
