@@ -20,7 +20,7 @@ type Config struct {
 
 	SegmentMiB  int64         `env:"HANGAR_BLOCKS_SEGMENT_MIB" envDefault:"1024" desc:"Size of the files that blocks are appended to"`
 	ReserveMiB  int64         `env:"HANGAR_BLOCKS_RESERVE_MIB" envDefault:"1024" desc:"Free disk space below which writes are refused. Half of it may be used to free space"`
-	MemTableMiB int64         `env:"HANGAR_BLOCKS_MEMTABLE_MIB" envDefault:"16" desc:"Size of a database table of the index in memory. Up to six times as much is used"`
+	MemTableMiB int64         `env:"HANGAR_BLOCKS_MEMTABLE_MIB" envDefault:"8" desc:"Size of a database table of the index in memory. Up to six times as much is used"`
 	CacheMiB    int64         `env:"HANGAR_BLOCKS_CACHE_MIB" envDefault:"32" desc:"Memory that caches the index"`
 	GCGrace     time.Duration `env:"HANGAR_BLOCKS_GC_GRACE" envDefault:"0s" desc:"How long blocks are kept after their object was deleted or replaced; at least 6m. 0s: half a minute, so that running downloads can end, and up to 10m where it is not certain that nobody needs them"`
 	GCUnsafe    bool          `env:"HANGAR_BLOCKS_GC_UNSAFE" desc:"For tests only: allow a shorter HANGAR_BLOCKS_GC_GRACE, with which running writes lose their data"`
@@ -54,8 +54,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_BLOCKS_SEGMENT_MIB must be between 16 and 65536")
 	case c.ReserveMiB < 64:
 		return errors.New("HANGAR_BLOCKS_RESERVE_MIB must be at least 64")
-	case c.MemTableMiB < 16 || c.MemTableMiB > 256: // all references of a block are changed at once
-		return errors.New("HANGAR_BLOCKS_MEMTABLE_MIB must be between 16 and 256")
+	case c.MemTableMiB < 8 || c.MemTableMiB > 256: // index.MaxChangeBytes must fit a batch
+		return errors.New("HANGAR_BLOCKS_MEMTABLE_MIB must be between 8 and 256")
 	case c.CacheMiB < 8:
 		return errors.New("HANGAR_BLOCKS_CACHE_MIB must be at least 8")
 	case c.GCGrace != 0 && (c.GCGrace < blockapi.MinGrace && !c.GCUnsafe || c.GCGrace < time.Second):

@@ -33,7 +33,10 @@ const (
 type Committer struct {
 	store Store
 	group int
-	queue chan *update
+	// updateBytes is the most that one update may write; the rest of a batch is for the
+	// updates before it in its group.
+	updateBytes int
+	queue       chan *update
 	// stopped is closed when Run has ended.
 	stopped chan struct{}
 	stats   Stats
@@ -59,16 +62,22 @@ type Stats struct {
 }
 
 // NewCommitter returns the writer of s. Nothing else may call s.Commit while
-// it runs. Run must be called for updates to make progress.
-func NewCommitter(s Store) *Committer {
+// it runs. Run must be called for updates to make progress. One update may write
+// half of a batch.
+func NewCommitter(s Store) *Committer { return NewCommitterFor(s, 0) }
+
+// NewCommitterFor is NewCommitter for updates of up to updateBytes, where that is more than
+// half of a batch: groups are smaller then. updateBytes must be less than a batch.
+func NewCommitterFor(s Store, updateBytes int) *Committer {
 	return &Committer{
-		store:   s,
-		group:   DefaultGroup,
-		queue:   make(chan *update, DefaultQueue),
-		stopped: make(chan struct{}),
-		enough:  make(chan struct{}, 1),
-		recent:  newRecent(),
-		tx:      Tx{sums: make(sums), group: make(map[string]Op)},
+		store:       s,
+		updateBytes: max(updateBytes, s.MaxBatchBytes()/2),
+		group:       DefaultGroup,
+		queue:       make(chan *update, DefaultQueue),
+		stopped:     make(chan struct{}),
+		enough:      make(chan struct{}, 1),
+		recent:      newRecent(),
+		tx:          Tx{sums: make(sums), group: make(map[string]Op)},
 	}
 }
 
@@ -307,7 +316,7 @@ func (c *Committer) commit(first *update) int {
 // nothing waits. Updates that fail by themselves change nothing but still wait
 // for the commit, since they may have failed because of one that is in it.
 func (c *Committer) gather(first *update, r Reader, batch *Batch) ([]*update, []func() error) {
-	soft := c.store.MaxBatchBytes() / 2
+	soft := c.store.MaxBatchBytes() - c.updateBytes
 	tx := &c.tx
 	tx.begin(r)
 	var group []*update
@@ -317,7 +326,7 @@ func (c *Committer) gather(first *update, r Reader, batch *Batch) ([]*update, []
 		}
 		group = append(group, u)
 		for u.ran < len(u.errs) && (u.ran == 0 || tx.bytes < soft) {
-			u.errs[u.ran] = tx.run(u, soft)
+			u.errs[u.ran] = tx.run(u, c.updateBytes)
 			u.ran++
 		}
 	}

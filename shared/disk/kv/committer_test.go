@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,7 +18,11 @@ import (
 // run starts a committer on s and stops it when the test ends.
 func run(t *testing.T, s kv.Store) *kv.Committer {
 	t.Helper()
-	c := kv.NewCommitter(s)
+	return start(t, kv.NewCommitter(s))
+}
+
+func start(t *testing.T, c *kv.Committer) *kv.Committer {
+	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -268,6 +273,32 @@ func TestAnUnreadableStoreFailsTheUpdateAtOnce(t *testing.T) {
 type small struct{ kv.Store }
 
 func (small) MaxBatchBytes() int { return 2000 }
+
+func (s small) Commit(b *kv.Batch) error {
+	if b.Bytes() > s.MaxBatchBytes() {
+		return fault.New(fault.Invalid, "batch of %d bytes", b.Bytes())
+	}
+	return s.Store.Commit(b)
+}
+
+// TestUpdatesOfMoreThanHalfABatch: the largest update fits behind any group, and a larger one is
+// refused alone.
+func TestUpdatesOfMoreThanHalfABatch(t *testing.T) {
+	const largest, overhead = 1700, 129 // of an operation with a key of one byte
+	c := start(t, kv.NewCommitterFor(small{new(memkv.Store)}, largest))
+	for before := range 12 {
+		sizes := append(slices.Repeat([]int{overhead + 20}, before), largest, largest+1, largest)
+		errs := c.UpdateMany(t.Context(), len(sizes), func(i int, tx *kv.Tx) error {
+			tx.Set([]byte{byte(i)}, make([]byte, sizes[i]-overhead))
+			return nil
+		})
+		for i, err := range errs {
+			if refused := sizes[i] > largest; refused && !fault.Is(err, fault.Invalid) || !refused && err != nil {
+				t.Errorf("update %d of %v: %v", i, sizes, err)
+			}
+		}
+	}
+}
 
 // TestManyUpdates: each has its own outcome, sees those before it, and they
 // share a commit.

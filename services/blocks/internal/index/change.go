@@ -12,6 +12,9 @@ import (
 // MaxChange is the most blocks in one change: it must fit a commit.
 const MaxChange = 1000
 
+// MaxChangeBytes is the most that one change writes. All references of a block are changed at once.
+const MaxChangeBytes = 1 << 20
+
 // Touch is who comes to refer to blocks, and when.
 type Touch struct {
 	Owner blockapi.Owner

@@ -106,7 +106,7 @@ func remember(idx kv.Store, node object.NodeID, plan volume.Plan) error {
 
 // change runs a committer for changes before the store has one.
 func change(idx kv.Store, do func(*kv.Committer) error) error {
-	c := kv.NewCommitter(idx)
+	c := kv.NewCommitterFor(idx, index.MaxChangeBytes)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- c.Run(ctx) }()

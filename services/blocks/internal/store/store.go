@@ -167,7 +167,7 @@ func Open(dir string, idx Index, opts Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{opts: opts, index: idx, committer: kv.NewCommitter(idx), codec: codec, now: opts.Clock,
+	s := &Store{opts: opts, index: idx, committer: kv.NewCommitterFor(idx, index.MaxChangeBytes), codec: codec, now: opts.Clock,
 		stuck: make(map[segment.ID]int64), given: make(map[segment.ID]int64), solid: make(map[volume.Slot]bool)}
 	if err := claim(idx, volume.SegmentsOf(dir)); err != nil {
 		return nil, err

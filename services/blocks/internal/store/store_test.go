@@ -97,7 +97,7 @@ func newWorld(t testing.TB, change ...func(*Options)) *world {
 // start opens the store and runs its committer; background work is the test's.
 func (w *world) start(t testing.TB) {
 	t.Helper()
-	idx, err := badgerkv.Open(filepath.Join(w.dir, "index"), badgerkv.Options{ReserveBytes: 1})
+	idx, err := badgerkv.Open(filepath.Join(w.dir, "index"), badgerkv.Options{MemTableBytes: 8 << 20, ReserveBytes: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func (w *world) start(t testing.TB) {
 // tryOpen opens the store and closes it again.
 func (w *world) tryOpen(t testing.TB) error {
 	t.Helper()
-	idx, err := badgerkv.Open(filepath.Join(w.dir, "index"), badgerkv.Options{ReserveBytes: 1})
+	idx, err := badgerkv.Open(filepath.Join(w.dir, "index"), badgerkv.Options{MemTableBytes: 8 << 20, ReserveBytes: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

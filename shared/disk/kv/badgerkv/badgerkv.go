@@ -30,7 +30,7 @@ type Options struct {
 	// MemTableBytes is the size of one in-memory table, of which there are
 	// three at worst. 0 means 16 MiB. With 8 MiB a store under a heavy load of
 	// writes was seen to take 150 to 290 MiB, depending on Go's memory limit. 4
-	// MiB is the least. A batch may be an eighth of it.
+	// MiB is the least. A batch may be 14 % of it.
 	MemTableBytes int64
 	// CacheBytes bounds the cache of blocks, and half of it that of indexes. 0
 	// means 32 MiB.
@@ -183,7 +183,7 @@ func (s *Store) Changes() uint64 { return s.changes.Load() }
 
 // MaxBatchBytes implements kv.Store. It stays below Badger's 15 % of a memory
 // table, which counts its own overhead too.
-func (s *Store) MaxBatchBytes() int { return int(s.opt.MemTableBytes / 8) }
+func (s *Store) MaxBatchBytes() int { return int(s.opt.MemTableBytes * 9 / 64) }
 
 // Writable implements kv.Store.
 func (s *Store) Writable() error { return s.room(s.opt.ReserveBytes) }

@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// maxBatchBytes is that of the store on disk with its smallest memory table.
+// maxBatchBytes is about that of a store on disk.
 const maxBatchBytes = 2 << 20
 
 // Store is an in-memory kv.Store. The zero Store is empty and ready.
