@@ -7,6 +7,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -40,6 +41,7 @@ func main() {
 	polls := flag.Bool("polls", false, "measure polls of K2V instead")
 	cluster := flag.Bool("cluster", false, "measure separate processes beside one process instead")
 	sealed := flag.Bool("sealed", false, "measure a server that encrypts objects beside one that does not")
+	copies := flag.Bool("copies", false, "measure large uploads with three copies beside a floor that only writes three copies")
 	targets := flag.Bool("targets", false, "measure small writes while targets of events hear of them")
 	flag.Parse()
 	what, turn := run, 3*time.Second
@@ -49,6 +51,8 @@ func main() {
 	case *cluster:
 		o.servers = cmp.Or(o.servers, "^Hangar")
 		what = runPeers
+	case *copies:
+		what = runCopies
 	case *targets:
 		what = runTargets
 	case *sealed:
@@ -98,6 +102,9 @@ func (o options) within(ctx context.Context, what func(context.Context, options)
 		}
 	}
 	if err := os.MkdirAll(o.dir, 0o755); err != nil {
+		return err
+	}
+	if err := errors.Join(forgetPrograms(o.bin), forgetPrograms(o.peers)); err != nil {
 		return err
 	}
 	return what(ctx, o)

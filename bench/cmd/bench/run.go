@@ -82,7 +82,7 @@ func startOurs(ctx context.Context, o options) (ours *side, admin string, err er
 	return ours, admin, nil
 }
 
-func startFloor(ctx context.Context, o options) (*side, error) {
+func startFloor(ctx context.Context, o options, flags ...string) (*side, error) {
 	at, err := addresses(ctx, 2)
 	if err != nil {
 		return nil, err
@@ -91,8 +91,8 @@ func startFloor(ctx context.Context, o options) (*side, error) {
 		name: "floor", client: load.NewClient(at[0], region, keyID, secret, bucket),
 		k2v: load.NewK2VClient(at[1], region, keyID, secret, bucket),
 	}
-	if err := s.run(ctx, "floor", os.Environ(), filepath.Join(o.bin, "floor"),
-		"--addr", at[0], "--k2v-addr", at[1], "--access-key", keyID, "--secret-key", secret, "--bucket", bucket); err != nil {
+	flags = append(flags, "--addr", at[0], "--k2v-addr", at[1], "--access-key", keyID, "--secret-key", secret, "--bucket", bucket)
+	if err := s.run(ctx, "floor", os.Environ(), filepath.Join(o.bin, "floor"), flags...); err != nil {
 		return nil, err
 	}
 	if err := s.await(ctx, func() error { return serves(ctx, "http://"+at[0]+"/") }); err != nil {

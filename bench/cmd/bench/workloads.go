@@ -52,7 +52,7 @@ func (s stock) key(c, i int) string { return fmt.Sprintf("%s/%08d", s.prefix, (c
 // workloads of S3; a listing has so many keys.
 func workloads(listed int) []workload {
 	return []workload{
-		{"PUT 10MiB", 8, 400, nil, putWork(10*mib, 8), false},
+		largeUploads(),
 		{"GET 10MiB", 8, 2000, stock10M.fill, stock10M.get, false},
 		{"PUT 1MiB", 16, 4000, nil, putWork(mib, 16), false},
 		{"GET 1MiB", 16, 1 << 30, stock1M.fill, stock1M.get, false},
@@ -66,6 +66,8 @@ func workloads(listed int) []workload {
 		{multipartName, 1, 20, nil, multipartWork(100*mib, 8*mib, 4), false},
 	}
 }
+
+func largeUploads() workload { return workload{"PUT 10MiB", 8, 400, nil, putWork(10*mib, 8), false} }
 
 // bodies gives each client a buffer of incompressible bytes and makes every
 // use of it different in every stretch of 512 KiB: equal blocks would be

@@ -24,6 +24,8 @@ func main() {
 	flag.StringVar(&o.SecretKey, "secret-key", "", "secret of that key")
 	flag.StringVar(&o.Bucket, "bucket", "bench", "name of the one bucket")
 	flag.StringVar(&o.Region, "region", "hangar", "region that requests are signed for")
+	flag.IntVar(&o.Copies, "copies", 0, "write so many copies of each upload to the disk")
+	flag.StringVar(&o.Dir, "dir", ".", "folder for the copies")
 	flag.Parse()
 	lifecycle.Main(func(ctx context.Context) error {
 		if o.AccessKey == "" || o.SecretKey == "" {

@@ -30,15 +30,22 @@ import (
 type Options struct {
 	AccessKey, SecretKey string
 	Bucket, Region       string
-	Log                  *slog.Logger
+	// Copies of each upload are written below Dir, never to be read.
+	Copies int
+	Dir    string
+	Log    *slog.Logger
 }
 
 // Serve serves on ln until ctx ends.
 func Serve(ctx context.Context, ln net.Listener, o Options) error {
 	d := newDirectory(o)
+	store := newStore()
+	if o.Copies > 0 {
+		store.take = newCopier(o.Dir, o.Copies).take
+	}
 	api := s3.New(s3.Options{
 		Options: webapi.Options{View: func() access.Directory { return d }, Region: o.Region, Log: o.Log},
-		Store:   newStore(), Buckets: fixedBuckets{}, Owner: "floor",
+		Store:   store, Buckets: fixedBuckets{}, Owner: "floor",
 	})
 	return httpd.New(httpd.Config{}, api, o.Log).Serve(ctx, ln)
 }
@@ -110,9 +117,11 @@ type store struct {
 	mu    sync.RWMutex
 	sizes map[string]int64 // guarded by mu
 	began time.Time
+	// take reads the body of an upload.
+	take func(io.Reader) (int64, error)
 }
 
-func newStore() *store { return &store{sizes: map[string]int64{}, began: time.Now()} }
+func newStore() *store { return &store{sizes: map[string]int64{}, began: time.Now(), take: discard} }
 
 var _ objects.Store = (*store)(nil)
 
@@ -156,7 +165,7 @@ func discard(body io.Reader) (n int64, err error) {
 }
 
 func (s *store) Put(_ context.Context, in objects.PutInput) (objects.Info, error) {
-	n, err := discard(in.Body)
+	n, err := s.take(in.Body)
 	if err != nil {
 		return objects.Info{}, err
 	}
@@ -288,7 +297,7 @@ func (s *store) Begun(context.Context, objects.Location, object.VersionID) (obje
 }
 
 func (s *store) UploadPart(_ context.Context, in objects.PartInput) (objects.PartInfo, error) {
-	n, err := discard(in.Body)
+	n, err := s.take(in.Body)
 	if err != nil {
 		return objects.PartInfo{}, err
 	}

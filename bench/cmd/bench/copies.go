@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"text/tabwriter"
+)
+
+// runCopies measures large uploads with three copies beside a floor that does nothing but write
+// three copies to the same disk, and beside MinIO if o.peers has the program.
+func runCopies(ctx context.Context, o options) error {
+	dir, err := os.MkdirTemp(o.dir, "floor-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // left behind, the folder only takes space
+	floor, err := startFloor(ctx, o, "--copies", "3", "--dir", dir)
+	if err != nil {
+		return err
+	}
+	defer floor.stop()
+	floor.name = "floor, 3 copies"
+	all, err := chosen(o, "^"+threeCopies+"$|^MinIO, 4 nodes$")
+	if err != nil {
+		return err
+	}
+	sides := []*side{floor}
+	for _, v := range all {
+		s, err := v.open(ctx, o)
+		if err != nil {
+			return err
+		}
+		defer s.stop()
+		sides = append(sides, s)
+	}
+	w := largeUploads()
+	results, err := w.measure(ctx, o, sides...)
+	if err != nil {
+		return fmt.Errorf("%s: %w", w.name, err)
+	}
+	out := tabwriter.NewWriter(os.Stdout, 0, 8, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(out, header)
+	for i, s := range sides {
+		w.row(out, s.name, results[i], results[0])
+	}
+	return out.Flush()
+}

@@ -1,0 +1,92 @@
+package floor
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	pieceBytes = 1 << 20
+	// Direct I/O takes addresses and lengths that are multiples of pageBytes.
+	pageBytes = 4 << 10
+	// keptPieces is how many buffers wait for the next uploads.
+	keptPieces = 64
+)
+
+// copier is the floor of a store that keeps copies on one disk. Each upload goes to a file for
+// each copy, past the system's cache, and is synced once. No copy crosses a socket, and no index
+// remembers the files.
+type copier struct {
+	dir    string
+	copies int
+	files  atomic.Int64
+	pieces chan []byte
+}
+
+func newCopier(dir string, copies int) *copier {
+	return &copier{dir: dir, copies: copies, pieces: make(chan []byte, keptPieces)}
+}
+
+// take reads a body to its verified end, and returns once all copies are on the disk.
+func (c *copier) take(body io.Reader) (n int64, err error) {
+	var files []io.Writer
+	for range c.copies {
+		path := filepath.Join(c.dir, strconv.FormatInt(c.files.Add(1), 10)+".copy")
+		f, failed := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL|unix.O_DIRECT, 0o600)
+		if failed != nil {
+			return 0, failed
+		}
+		defer func() { err = errors.Join(err, f.Sync(), f.Close()) }()
+		files = append(files, f)
+	}
+	return c.copy(io.MultiWriter(files...), body)
+}
+
+// copy writes whole pages: the last one is filled up with whatever the buffer held.
+func (c *copier) copy(to io.Writer, body io.Reader) (n int64, err error) {
+	piece, err := c.piece()
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, c.keep(piece)) }()
+	for ended := false; !ended; {
+		filled := 0
+		for filled < len(piece) && !ended {
+			got, err := body.Read(piece[filled:])
+			if ended = err == io.EOF; err != nil && !ended { //nolint:errorlint // a wrapped EOF is no end
+				return n, err
+			}
+			filled += got
+		}
+		if _, err := to.Write(piece[:(filled+pageBytes-1)/pageBytes*pageBytes]); err != nil {
+			return n, err
+		}
+		n += int64(filled)
+	}
+	return n, nil
+}
+
+// piece returns a buffer that begins at a page.
+func (c *copier) piece() ([]byte, error) {
+	select {
+	case piece := <-c.pieces:
+		return piece, nil
+	default:
+		return unix.Mmap(-1, 0, pieceBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	}
+}
+
+func (c *copier) keep(piece []byte) error {
+	select {
+	case c.pieces <- piece:
+		return nil
+	default:
+		return unix.Munmap(piece)
+	}
+}

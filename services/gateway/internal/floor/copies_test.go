@@ -1,0 +1,45 @@
+package floor
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/iotest"
+
+	"golang.org/x/sys/unix"
+)
+
+// TestCopiesReachTheDisk: a floor that wrote less than a store would be too low.
+func TestCopiesReachTheDisk(t *testing.T) {
+	for _, size := range []int{0, 1, pieceBytes, 2*pieceBytes + 5} {
+		dir, content := t.TempDir(), make([]byte, size)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
+		n, err := newCopier(dir, 3).take(iotest.HalfReader(bytes.NewReader(content)))
+		if errors.Is(err, unix.EINVAL) && size == 0 {
+			t.Skip("the file system of temporary files has no direct I/O")
+		}
+		if err != nil || n != int64(size) {
+			t.Fatalf("%d bytes: took %d, %v", size, n, err)
+		}
+		files, err := filepath.Glob(filepath.Join(dir, "*"))
+		if err != nil || len(files) != 3 {
+			t.Fatalf("%d bytes: files %v, %v", size, files, err)
+		}
+		for _, path := range files {
+			if got, err := os.ReadFile(path); err != nil || !bytes.HasPrefix(got, content) || len(got) >= size+pageBytes {
+				t.Errorf("%d bytes: a copy has %d, %v", size, len(got), err)
+			}
+		}
+	}
+}
+
+func TestCopiesOfABrokenBody(t *testing.T) {
+	_, err := newCopier("", 0).take(iotest.ErrReader(io.ErrUnexpectedEOF))
+	if !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("got %v", err)
+	}
+}
