@@ -21,7 +21,7 @@ type Config struct {
 	SegmentMiB  int64         `env:"HANGAR_BLOCKS_SEGMENT_MIB" envDefault:"1024" desc:"Size of the files that blocks are appended to"`
 	ReserveMiB  int64         `env:"HANGAR_BLOCKS_RESERVE_MIB" envDefault:"1024" desc:"Free disk space below which writes are refused. Half of it may be used to free space"`
 	MemTableMiB int64         `env:"HANGAR_BLOCKS_MEMTABLE_MIB" envDefault:"8" desc:"Size of a database table of the index in memory. Up to six times as much is used"`
-	CacheMiB    int64         `env:"HANGAR_BLOCKS_CACHE_MIB" envDefault:"32" desc:"Memory that caches the index"`
+	CacheMiB    int64         `env:"HANGAR_BLOCKS_CACHE_MIB" envDefault:"8" desc:"Memory that caches the index, in addition to the cache of the system"`
 	GCGrace     time.Duration `env:"HANGAR_BLOCKS_GC_GRACE" envDefault:"0s" desc:"How long blocks are kept after their object was deleted or replaced; at least 6m. 0s: half a minute, so that running downloads can end, and up to 10m where it is not certain that nobody needs them"`
 	GCUnsafe    bool          `env:"HANGAR_BLOCKS_GC_UNSAFE" desc:"For tests only: allow a shorter HANGAR_BLOCKS_GC_GRACE, with which running writes lose their data"`
 	GCSweep     time.Duration `env:"HANGAR_BLOCKS_GC_SWEEP" envDefault:"24h" desc:"How often a node checks for all blocks that their object still exists"`
