@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 )
 
@@ -19,9 +20,13 @@ const (
 // of this heap are blocks and tables without pointers: a collection does not read them, so they are
 // no reason to collect less often.
 type pacer struct {
-	// At the last collection:
+	mu sync.Mutex
+	// At the last look; guarded by mu:
 	at        time.Time
 	allocated uint64
+	// again looks before the next collection, if a burst of allocations has put that far off. Badger
+	// allocates some 35 MiB at once to write out a table. Guarded by mu.
+	again *time.Timer
 }
 
 // pace goes on until ctx ends, and does nothing if GOGC is set.
@@ -29,13 +34,30 @@ func (p *pacer) pace(ctx context.Context) {
 	if os.Getenv("GOGC") != "" || ctx.Err() != nil {
 		return
 	}
+	p.look(ctx)
+	runtime.AddCleanup(new(*int), p.pace, ctx) // which the next collection finds dead
+}
+
+// look sets the percentage by the heap, and by the allocations since the last look.
+func (p *pacer) look(ctx context.Context) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(heap)
 	live, scanned, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()
 	perSecond := float64(allocated-p.allocated) / max(time.Since(p.at), time.Millisecond).Seconds()
 	p.at, p.allocated = time.Now(), allocated
-	debug.SetGCPercent(garbagePercent(live, scanned, perSecond))
-	runtime.AddCleanup(new(*int), p.pace, ctx) // which the next collection finds dead
+	percent := garbagePercent(live, scanned, perSecond)
+	debug.SetGCPercent(percent)
+	if p.again != nil {
+		p.again.Stop()
+	}
+	if percent > garbagePercent(live, scanned, 0) {
+		p.again = time.AfterFunc(2*leastPause, func() { p.look(ctx) })
+	}
 }
 
 // garbagePercent allows twice as much garbage as a collection has to read, more to a process that

@@ -1,6 +1,13 @@
 package process
 
-import "testing"
+import (
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 func TestGarbagePercent(t *testing.T) {
 	const mib = 1 << 20
@@ -21,4 +28,29 @@ func TestGarbagePercent(t *testing.T) {
 			t.Errorf("%s: %d %%, want %d", name, got, c.want)
 		}
 	}
+}
+
+// TestABurstOfAllocationsIsForgotten: the room that a burst has earned is taken back, although no
+// collection has come.
+func TestABurstOfAllocationsIsForgotten(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	percent := func() uint64 {
+		s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(s)
+		return s[0].Value.Uint64()
+	}
+	synctest.Test(t, func(t *testing.T) {
+		p := new(pacer)
+		p.look(t.Context())
+		table := make([]byte, 256<<20)
+		runtime.GC()
+		if p.look(t.Context()); percent() != 100 {
+			t.Errorf("after a burst: %d %%", percent())
+		}
+		time.Sleep(2 * leastPause)
+		if synctest.Wait(); percent() > 25 {
+			t.Errorf("a second later: %d %%", percent())
+		}
+		runtime.KeepAlive(table)
+	})
 }
