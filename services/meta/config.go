@@ -14,7 +14,7 @@ type Config struct {
 
 	Sync        bool          `env:"HANGAR_META_SYNC" envDefault:"true" desc:"Sync every write of metadata to the disk before it is acknowledged. false is faster, but loses the last writes if the power fails"`
 	MemTableMiB int64         `env:"HANGAR_META_MEMTABLE_MIB" envDefault:"8" desc:"Size of a database table in memory, of which there are up to three. With larger ones, data is rewritten on the disk less often"`
-	CacheMiB    int64         `env:"HANGAR_META_CACHE_MIB" envDefault:"32" desc:"Memory that caches what is read from the disk. Indexes take half as much in addition"`
+	CacheMiB    int64         `env:"HANGAR_META_CACHE_MIB" envDefault:"32" desc:"Memory that caches what is read from the disk"`
 	ReserveMiB  int64         `env:"HANGAR_META_RESERVE_MIB" envDefault:"512" desc:"Free disk space below which writes are refused. Objects can be deleted until about a quarter of it is left, and half of it may be used to free space"`
 	SegmentMiB  int64         `env:"HANGAR_META_SEGMENT_MIB" envDefault:"256" desc:"Size of the files that the contents of small objects and long lists of blocks are appended to"`
 	DeadShare   float64       `env:"HANGAR_META_COMPACT_SHARE" envDefault:"0.5" desc:"Such a file is rewritten to free space when this share of it belongs to deleted objects"`

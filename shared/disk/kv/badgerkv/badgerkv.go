@@ -32,8 +32,8 @@ type Options struct {
 	// writes was seen to take 150 to 290 MiB, depending on Go's memory limit. 4
 	// MiB is the least. A batch may be 14 % of it.
 	MemTableBytes int64
-	// CacheBytes bounds the cache of blocks, and half of it that of indexes. 0
-	// means 32 MiB.
+	// CacheBytes bounds the cache of blocks. 0 means 32 MiB. Indexes are read where
+	// they are mapped: Badger caches only encrypted ones.
 	CacheBytes int64
 	// NoSync has commits not wait for the disk: a power loss then loses those
 	// since the last Sync, in any order, a crash of the process does not. The caller

@@ -85,7 +85,6 @@ func (s *Store) badgerOptions() badger.Options {
 		WithBaseLevelSize(32 << 20).
 		WithNumCompactors(2).
 		WithBlockCacheSize(s.opt.CacheBytes).
-		WithIndexCacheSize(s.opt.CacheBytes / 2).
 		WithBlockSize(blockBytes).
 		WithBloomFalsePositive(bloomFalse).
 		WithCompression(options.Snappy).
