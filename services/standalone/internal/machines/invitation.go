@@ -56,7 +56,8 @@ func ParseLine(s string) (l Line, err error) {
 		}
 		return l, errMistyped
 	}
-	b, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(s, lineBegins))
+	// Strict: the checksum does not cover the last character's unused bits.
+	b, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimPrefix(s, lineBegins))
 	if err != nil || len(b) < len(l.By)+secretBytes+checksumBytes {
 		return l, errMistyped
 	}

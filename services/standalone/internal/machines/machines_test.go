@@ -23,22 +23,15 @@ func TestALineIsReadAsItWasWritten(t *testing.T) {
 	}
 	s := l.String()
 	for i := range s {
-		if wrong := s[:i] + string("xy"[b2i(s[i] == 'x')]) + s[i+1:]; i > 0 {
-			if _, err := ParseLine(wrong); err == nil {
-				t.Errorf("a wrong character at %d is not noticed", i)
+		for _, c := range []byte("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") {
+			if _, err := ParseLine(s[:i] + string(c) + s[i+1:]); err == nil && c != s[i] {
+				t.Errorf("a wrong character at %d is not noticed: %c", i, c)
 			}
 		}
 		if _, err := ParseLine(s[:i]); err == nil {
 			t.Errorf("%d characters are taken for a line", i)
 		}
 	}
-}
-
-func b2i(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func TestAnInvitationLetsOneMachineInForAnHour(t *testing.T) {
