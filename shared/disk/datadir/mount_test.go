@@ -79,6 +79,7 @@ func TestNoPlaceForNotes(t *testing.T) {
 // note is removed; one that was removed is.
 func TestEmptied(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	oneDisk := func(string) (uint64, bool) { return 1, true } // a mounted /tmp would get no note
 	folder := filepath.Join(t.TempDir(), "store")
 	rows := filepath.Join(folder, "meta")
 	if err := os.MkdirAll(rows, 0o700); err != nil {
@@ -87,7 +88,7 @@ func TestEmptied(t *testing.T) {
 	if err := errors.Join(os.Remove(rows), Emptied(folder, rows)); err != nil {
 		t.Errorf("the first start: %v", err)
 	}
-	if err := errors.Join(os.Mkdir(rows, 0o700), keepMount(rows, deviceOf), Emptied(folder, rows)); err != nil {
+	if err := errors.Join(os.Mkdir(rows, 0o700), keepMount(rows, oneDisk), Emptied(folder, rows)); err != nil {
 		t.Errorf("the second: %v", err)
 	}
 	if err := os.Remove(rows); err != nil {
@@ -101,7 +102,7 @@ func TestEmptied(t *testing.T) {
 	if err := errors.Join(os.Remove(note), Emptied(folder, rows)); err != nil {
 		t.Errorf("after what it says to type: %v", err)
 	}
-	if err := errors.Join(keepMount(rows, deviceOf), os.Remove(folder), Emptied(folder, rows)); err != nil {
+	if err := errors.Join(keepMount(rows, oneDisk), os.Remove(folder), Emptied(folder, rows)); err != nil {
 		t.Errorf("the folder was removed: %v", err)
 	}
 }

@@ -116,6 +116,7 @@ func TestWatch(t *testing.T) {
 		}
 		h.set(func() { clear(h.cut) })
 		time.Sleep(2 * Every)
+		synctest.Wait() // for the step of this very moment
 		if err := w.Check(majority); err != nil {
 			t.Errorf("once the line is back: %v", err)
 		}
@@ -133,12 +134,15 @@ func TestLook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHomes()
 		w := h.watch()
-		for name, cut := range map[string]string{"": "", "attic": "attic", "again": "attic"} {
+		for i, cut := range []string{"", "attic", "attic", "", "attic"} {
+			synctest.Wait() // questions of this very moment meet the line as it was
 			h.set(func() { clear(h.cut); h.cut[cut] = true })
+			time.Sleep(Every) // so long a watch may take to notice that a line is back
+			synctest.Wait()
 			began := time.Now()
 			out := w.Look(t.Context())
 			if took := time.Since(began); out.Silent("attic") != (cut != "") || took > 2*time.Second || cut == "" && took > 2*Every {
-				t.Errorf("%q: found %v after %v", name, out, took)
+				t.Errorf("look %d, with %q cut: found %v after %v", i, cut, out, took)
 			}
 		}
 		time.Sleep(2 * interest) // until all questions have ended
