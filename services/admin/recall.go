@@ -31,6 +31,9 @@ const (
 	// guardPause is how long something must be wrong before a process that runs does
 	// anything: an operator may be at it.
 	guardPause = 2 * time.Second
+	// latePatience is how long after its start a process asks again for storage nodes that
+	// have not said what they know.
+	latePatience = time.Minute
 )
 
 // findings is what a process finds when it asks whether NATS has the last state.
@@ -183,9 +186,32 @@ func (s *Service) restore(ctx context.Context, why string) {
 	}
 }
 
+// askLateNodes does what Recall would have done, had all storage nodes been there: where NATS
+// has started anew too, they may connect only after this process. It reports whether all of them
+// have answered, and none knows more than NATS.
+func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agreed bool) {
+	f, err := s.find(ctx)
+	if err != nil {
+		s.deps.Log.DebugContext(ctx, "storage nodes are not asked for their control state yet", "error", err)
+		return false
+	}
+	f.waited = waited
+	v, why := f.judge()
+	if v == refuse {
+		if err := s.fetch(ctx, &f); err != nil {
+			s.deps.Log.DebugContext(ctx, "the control state is not restored", "because", why, "error", err) // the nodes have warned
+		}
+	}
+	return v == proceed && !slices.ContainsFunc(f.members, func(m object.NodeID) bool { return !f.heard(m) })
+}
+
 // guard restores the control state when NATS loses it while this process runs.
 func (s *Service) guard(ctx context.Context) error {
+	began, agreed := time.Now(), false
 	for patience.Sleep(ctx, guardPause) == nil {
+		if waited := time.Since(began); !agreed && waited < latePatience && s.deps.Mirror.Doubt() == nil {
+			agreed = s.askLateNodes(ctx, waited)
+		}
 		if s.deps.Mirror.Doubt() == nil || patience.Sleep(ctx, guardPause) != nil || s.deps.Mirror.Doubt() == nil {
 			continue
 		}

@@ -1,19 +1,22 @@
 package drills
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestLostMachines: the machine with the only NATS server and the only admin process goes
-// back to yesterday, and later two of three zones are lost for good. Nobody has to know
-// more than the commands that Hangar names.
-func TestLostMachines(t *testing.T) {
-	t.Parallel()
+// adminOfYesterday starts a cluster, and has the machine with the only NATS server and the only
+// admin process go back to yesterday. The late processes stand still until the admin process serves.
+func adminOfYesterday(t *testing.T, late []string) *cluster {
+	t.Helper()
 	c := &cluster{t: t, devCluster: startDev(t, t.TempDir()), yesterday: t.TempDir()}
 	c.facts = &facts{t: t, objects: map[string]string{}, s3: func() string { return c.S3[0] }, admin: func() string { return c.Admin }}
 	c.put("small", "x")
@@ -28,15 +31,48 @@ func TestLostMachines(t *testing.T) {
 	c.makeBucket("since")
 	c.revoke(id, secret)
 
+	signal := func(s syscall.Signal) {
+		for _, p := range c.Processes {
+			if slices.Contains(late, p.Name) {
+				must(t, syscall.Kill(p.PID, s))
+			}
+		}
+	}
+	signal(syscall.SIGSTOP)
+	resume := sync.OnceFunc(func() { signal(syscall.SIGCONT) })
+	defer resume()
 	c.restart(t, "nats-1", func() {
 		c.kill(t, "admin-1")
 		for _, name := range machine {
 			c.takeBack(name)
 		}
 	})
+	poll(t, func() error {
+		log, err := os.ReadFile(filepath.Join(c.dir, "admin-1.log"))
+		if starts := strings.Count(string(log), "serving the Admin API"); err == nil && starts < 3 {
+			err = fmt.Errorf("the admin process has served %d times", starts)
+		}
+		return err
+	})
+	resume()
 	c.awaitLog(t, "admin-1", "restored from the copy of a storage node")
 	c.await(t, "fully operational")
 	c.hold("the machine with NATS and admin is of yesterday")
+	return c
+}
+
+// TestLateNodesKnowBetter: the admin process of yesterday is there before anybody who knows more.
+func TestLateNodesKnowBetter(t *testing.T) {
+	t.Parallel()
+	adminOfYesterday(t, []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2", "blocks-3", "gateway-1"})
+}
+
+// TestLostMachines: the machine with the only NATS server and the only admin process goes
+// back to yesterday, and later two of three zones are lost for good. Nobody has to know
+// more than the commands that Hangar names.
+func TestLostMachines(t *testing.T) {
+	t.Parallel()
+	c := adminOfYesterday(t, nil)
 
 	for _, name := range []string{"meta-2", "meta-3", "blocks-2", "blocks-3"} {
 		c.restart(t, name, func() { must(t, os.RemoveAll(filepath.Join(c.dir, name))) })
