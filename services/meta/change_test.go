@@ -71,6 +71,8 @@ type load struct {
 	rows  []*history
 	done  sync.WaitGroup
 	stop  context.CancelFunc
+	// recorded signals an operation to advance, if that is waiting.
+	recorded chan struct{}
 }
 
 // large is a body that does not fit into the row's record.
@@ -105,7 +107,7 @@ func throttle(ctx context.Context, began time.Time, least time.Duration) {
 // startLoad has clients work on rows until the load ends.
 func (f *fleet) startLoad(rows, clients int) *load {
 	ctx, cancel := context.WithCancel(f.ctx)
-	l := &load{began: time.Now(), stop: cancel}
+	l := &load{began: time.Now(), stop: cancel, recorded: make(chan struct{})}
 	for i := range rows {
 		l.rows = append(l.rows, &history{key: key(fmt.Sprint("busy ", i))})
 	}
@@ -162,6 +164,23 @@ func (l *load) work(t *testing.T, c *metaclient.Client, h *history, id int, text
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops = append(h.ops, porcupine.Operation{ClientId: id, Input: in, Output: out, Call: int64(began), Return: ended})
+	select {
+	case l.recorded <- struct{}{}:
+	default:
+	}
+}
+
+// advance waits until the load has recorded more operations, so that every phase of a test has
+// some, however slow the machine is.
+func (f *fleet) advance(l *load, operations int) {
+	f.t.Helper()
+	for range operations {
+		select {
+		case <-l.recorded:
+		case <-time.After(time.Minute):
+			f.t.Fatal("the load makes no progress")
+		}
+	}
 }
 
 // end ends the load, reads every row once more and checks all histories.
@@ -275,14 +294,18 @@ func TestChangesUnderLoad(t *testing.T) {
 	f.fillStill(c, rows)
 	l := f.startLoad(12, 4)
 	unwatch := f.watchStill(f.client(), rows)
+	busy := func() { f.advance(l, 20) }
 
-	f.change(f.even(0, 1, 2, 3), nil)
-	f.change(f.even(1, 2, 3), nil)
+	f.change(f.even(0, 1, 2, 3), busy)
+	f.change(f.even(1, 2, 3), busy)
 	f.change(f.even(0, 4, 5), func() { f.restart(2) }) // none stays, node 0 returns
-	f.begin(f.even(1, 2, 3))                           // not fenced yet
+	busy()
+	f.begin(f.even(1, 2, 3)) // not fenced yet
 	f.end(true)
+	busy()
 	f.begin(f.even(1, 2, 3))
 	f.takeLows()
+	busy()
 	f.end(true)
 	f.begin(f.even(1, 2, 3))
 	f.takeLows()
@@ -291,6 +314,7 @@ func TestChangesUnderLoad(t *testing.T) {
 	f.end(true) // all copied, and for nothing
 	f.change(f.even(1, 2, 3), func() { f.restart(1) })
 	f.change(f.even(0, 1, 2, 3, 4, 5), func() { f.restart(3) })
+	busy()
 
 	unwatch()
 	l.end(t, c)

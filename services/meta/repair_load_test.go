@@ -103,6 +103,7 @@ func TestRepairUnderLoad(t *testing.T) {
 			return nil
 		})
 		work(3*turn + 2)
+		r.advance(hot, 15)
 	}
 	hot.end(t, c)
 	calm.end(t, c)
