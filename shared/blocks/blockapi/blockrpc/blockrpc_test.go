@@ -131,31 +131,33 @@ func TestPutNeedsAMajority(t *testing.T) {
 		"two overloaded":      {2, failing(fault.Overloaded), fault.Overloaded, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cl := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 600 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond})
-			for _, id := range cl.ids[:c.bad] {
-				cl.nodes[id].Before(c.how)
-			}
-			plain := blocktest.Random(10_000)
-			owner := blocktest.Owner()
-			h, err := cl.Put(t.Context(), owner, plain)
-			if !c.ok {
-				if !fault.Is(err, c.want) {
-					t.Fatalf("got %v, want %v", err, c.want)
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				cl := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 600 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond})
+				for _, id := range cl.ids[:c.bad] {
+					cl.nodes[id].Before(c.how)
 				}
-				return
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			held := 0
-			for _, n := range cl.nodes {
-				if got, referenced := n.Has(h, owner); got && referenced {
-					held++
+				plain := blocktest.Random(10_000)
+				owner := blocktest.Owner()
+				h, err := cl.Put(t.Context(), owner, plain)
+				if !c.ok {
+					if !fault.Is(err, c.want) {
+						t.Fatalf("got %v, want %v", err, c.want)
+					}
+					return
 				}
-			}
-			if held < 2 {
-				t.Fatalf("acknowledged with %d copies", held)
-			}
+				if err != nil {
+					t.Fatal(err)
+				}
+				held := 0
+				for _, n := range cl.nodes {
+					if got, referenced := n.Has(h, owner); got && referenced {
+						held++
+					}
+				}
+				if held < 2 {
+					t.Fatalf("acknowledged with %d copies", held)
+				}
+			})
 		})
 	}
 }
@@ -163,99 +165,105 @@ func TestPutNeedsAMajority(t *testing.T) {
 // TestWriteOne: when it is allowed, one replica of three is enough for a write,
 // and none is not.
 func TestWriteOne(t *testing.T) {
-	var one atomic.Bool
-	c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 600 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond, WriteOne: one.Load})
-	plain := blocktest.Random(10_000)
-	hash, err := c.Put(t.Context(), blocktest.Owner(), plain)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write := func(want bool) {
-		t.Helper()
-		if _, err := c.Put(t.Context(), blocktest.Owner(), plain); (err == nil) != want {
-			t.Errorf("put: %v", err)
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		var one atomic.Bool
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 600 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond, WriteOne: one.Load})
+		plain := blocktest.Random(10_000)
+		hash, err := c.Put(t.Context(), blocktest.Owner(), plain)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{hash}); (err == nil) != want {
-			t.Errorf("reference: %v", err)
+		write := func(want bool) {
+			t.Helper()
+			if _, err := c.Put(t.Context(), blocktest.Owner(), plain); (err == nil) != want {
+				t.Errorf("put: %v", err)
+			}
+			if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{hash}); (err == nil) != want {
+				t.Errorf("reference: %v", err)
+			}
 		}
-	}
-	c.nodes[c.ids[0]].Before(down)
-	c.nodes[c.ids[1]].Before(failing(fault.StorageFull))
-	write(false)
-	one.Store(true)
-	write(true)
-	c.nodes[c.ids[2]].Before(failing(fault.StorageFull))
-	write(false)
+		c.nodes[c.ids[0]].Before(down)
+		c.nodes[c.ids[1]].Before(failing(fault.StorageFull))
+		write(false)
+		one.Store(true)
+		write(true)
+		c.nodes[c.ids[2]].Before(failing(fault.StorageFull))
+		write(false)
+	})
 }
 
 func TestStragglersAreSentTo(t *testing.T) {
-	c := newCluster(t, 3, 3, nil, blockrpc.Options{AttemptTimeout: 100 * time.Millisecond})
-	slow := c.nodes[c.ids[0]]
-	var asked atomic.Int64
-	slow.Before(func(ctx context.Context, op string) error {
-		if asked.Add(1) == 1 {
-			return down(ctx, op) // the first request is lost
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{AttemptTimeout: 100 * time.Millisecond})
+		slow := c.nodes[c.ids[0]]
+		var asked atomic.Int64
+		slow.Before(func(ctx context.Context, op string) error {
+			if asked.Add(1) == 1 {
+				return down(ctx, op) // the first request is lost
+			}
+			return nil
+		})
+		plain := blocktest.Random(10_000)
+		want := bytes.Clone(plain)
+		owner := blocktest.Owner()
+		h, err := c.Put(t.Context(), owner, plain)
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		clear(plain) // the caller's again
+		c.Close()    // waits for stragglers
+		if held, _ := slow.Has(h, owner); !held {
+			t.Fatal("the slow replica never got its copy")
+		}
+		if b, err := slow.Get(t.Context(), h); err != nil || !bytes.Equal(b.Data, want) {
+			t.Fatalf("the slow replica's copy differs: %v", err)
+		}
 	})
-	plain := blocktest.Random(10_000)
-	want := bytes.Clone(plain)
-	owner := blocktest.Owner()
-	h, err := c.Put(t.Context(), owner, plain)
-	if err != nil {
-		t.Fatal(err)
-	}
-	clear(plain) // the caller's again
-	c.Close()    // waits for stragglers
-	if held, _ := slow.Has(h, owner); !held {
-		t.Fatal("the slow replica never got its copy")
-	}
-	if b, err := slow.Get(t.Context(), h); err != nil || !bytes.Equal(b.Data, want) {
-		t.Fatalf("the slow replica's copy differs: %v", err)
-	}
 }
 
 func TestPutDuringChangeNeedsBothSets(t *testing.T) {
-	c := newCluster(t, 4, 1, nil, blockrpc.Options{WriteTimeout: 1500 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond})
-	ring := *ringOf(c.ids, 1)
-	ring.Epoch, ring.Next = 2, ringOf(append(c.ids[1:], c.ids[0]), 1).Assign
-	ring.Next = make([][]uint16, ring.Partitions())
-	for p := range ring.Next {
-		ring.Next[p] = []uint16{uint16((p + 1) % 4)}
-	}
-	c.ring.Store(&ring)
-	for _, e := range c.serves {
-		if err := e.Follow(&ring); err != nil {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 4, 1, nil, blockrpc.Options{WriteTimeout: 1500 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond})
+		ring := *ringOf(c.ids, 1)
+		ring.Epoch, ring.Next = 2, ringOf(append(c.ids[1:], c.ids[0]), 1).Assign
+		ring.Next = make([][]uint16, ring.Partitions())
+		for p := range ring.Next {
+			ring.Next[p] = []uint16{uint16((p + 1) % 4)}
+		}
+		c.ring.Store(&ring)
+		for _, e := range c.serves {
+			if err := e.Follow(&ring); err != nil {
+				t.Fatal(err)
+			}
+		}
+		owner := blocktest.Owner()
+		h, err := c.Put(t.Context(), owner, blocktest.Random(1000))
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	owner := blocktest.Owner()
-	h, err := c.Put(t.Context(), owner, blocktest.Random(1000))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := int(layout.OfHash(h, ring.Bits))
-	before, after := c.nodes[c.ids[p%4]], c.nodes[c.ids[(p+1)%4]]
-	for _, n := range []*blocktest.Node{before, after} {
-		if held, _ := n.Has(h, owner); !held {
-			t.Fatal("one of the two sets has no copy")
+		p := int(layout.OfHash(h, ring.Bits))
+		before, after := c.nodes[c.ids[p%4]], c.nodes[c.ids[(p+1)%4]]
+		for _, n := range []*blocktest.Node{before, after} {
+			if held, _ := n.Has(h, owner); !held {
+				t.Fatal("one of the two sets has no copy")
+			}
 		}
-	}
-	before.Lose(h)
-	if _, err := c.Get(t.Context(), h); err != nil {
-		t.Fatalf("read from the other set: %v", err)
-	}
-	after.Before(down)
-	for { // a block of the same partition
-		plain := blocktest.Random(1000)
-		if int(layout.OfHash(blockcodec.Hash(plain), ring.Bits)) != p {
-			continue
+		before.Lose(h)
+		if _, err := c.Get(t.Context(), h); err != nil {
+			t.Fatalf("read from the other set: %v", err)
 		}
-		if _, err := c.Put(t.Context(), owner, plain); !fault.Is(err, fault.Unavailable) {
-			t.Fatalf("acknowledged without the new set: %v", err)
+		after.Before(down)
+		for { // a block of the same partition
+			plain := blocktest.Random(1000)
+			if int(layout.OfHash(blockcodec.Hash(plain), ring.Bits)) != p {
+				continue
+			}
+			if _, err := c.Put(t.Context(), owner, plain); !fault.Is(err, fault.Unavailable) {
+				t.Fatalf("acknowledged without the new set: %v", err)
+			}
+			return
 		}
-		return
-	}
+	})
 }
 
 func TestGetGoesOn(t *testing.T) {
@@ -314,52 +322,54 @@ func TestGetHedges(t *testing.T) {
 }
 
 func TestReferenceNeedsAMajority(t *testing.T) {
-	c := newCluster(t, 5, 3, nil, blockrpc.Options{WriteTimeout: 600 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond})
-	var hashes []object.Hash
-	for range 50 {
-		h, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(100))
-		if err != nil {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 5, 3, nil, blockrpc.Options{WriteTimeout: 600 * time.Millisecond, AttemptTimeout: 200 * time.Millisecond})
+		var hashes []object.Hash
+		for range 50 {
+			h, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(100))
+			if err != nil {
+				t.Fatal(err)
+			}
+			hashes = append(hashes, h)
+		}
+		c.Close()
+		owner := blocktest.Owner()
+		if err := c.Reference(t.Context(), owner, hashes); err != nil {
 			t.Fatal(err)
 		}
-		hashes = append(hashes, h)
-	}
-	c.Close()
-	owner := blocktest.Owner()
-	if err := c.Reference(t.Context(), owner, hashes); err != nil {
-		t.Fatal(err)
-	}
-	for _, h := range hashes {
-		held := 0
-		for _, n := range c.nodes {
-			if _, referenced := n.Has(h, owner); referenced {
-				held++
+		for _, h := range hashes {
+			held := 0
+			for _, n := range c.nodes {
+				if _, referenced := n.Has(h, owner); referenced {
+					held++
+				}
+			}
+			if held < 2 {
+				t.Fatalf("referenced at %d replicas", held)
 			}
 		}
-		if held < 2 {
-			t.Fatalf("referenced at %d replicas", held)
+		// One replica of the first block lost it: still a majority. Two: no more.
+		var holders []*blocktest.Node
+		for _, n := range c.nodes {
+			if held, _ := n.Has(hashes[0], blocktest.Owner()); held {
+				holders = append(holders, n)
+			}
 		}
-	}
-	// One replica of the first block lost it: still a majority. Two: no more.
-	var holders []*blocktest.Node
-	for _, n := range c.nodes {
-		if held, _ := n.Has(hashes[0], blocktest.Owner()); held {
-			holders = append(holders, n)
+		holders[0].Lose(hashes[0])
+		if err := c.Reference(t.Context(), blocktest.Owner(), hashes); err != nil {
+			t.Fatalf("one copy lost: %v", err)
 		}
-	}
-	holders[0].Lose(hashes[0])
-	if err := c.Reference(t.Context(), blocktest.Owner(), hashes); err != nil {
-		t.Fatalf("one copy lost: %v", err)
-	}
-	holders[1].Lose(hashes[0])
-	if err := c.Reference(t.Context(), blocktest.Owner(), hashes); !fault.Is(err, fault.NotFound) {
-		t.Fatalf("two copies lost: %v", err)
-	}
-	for _, id := range c.ids[:3] {
-		c.nodes[id].Before(down)
-	}
-	if err := c.Reference(t.Context(), blocktest.Owner(), hashes[1:]); !fault.Is(err, fault.Unavailable) {
-		t.Fatalf("three of five nodes silent: %v", err)
-	}
+		holders[1].Lose(hashes[0])
+		if err := c.Reference(t.Context(), blocktest.Owner(), hashes); !fault.Is(err, fault.NotFound) {
+			t.Fatalf("two copies lost: %v", err)
+		}
+		for _, id := range c.ids[:3] {
+			c.nodes[id].Before(down)
+		}
+		if err := c.Reference(t.Context(), blocktest.Owner(), hashes[1:]); !fault.Is(err, fault.Unavailable) {
+			t.Fatalf("three of five nodes silent: %v", err)
+		}
+	})
 }
 
 // published counts messages to all nodes.
@@ -419,24 +429,26 @@ func TestReleaseReachesAllNodes(t *testing.T) {
 // TestPutReachesNodesThatAreBehind: a node that does not listen to a partition
 // yet, or any more, is asked directly.
 func TestPutReachesNodesThatAreBehind(t *testing.T) {
-	c := newCluster(t, 2, 2, nil, blockrpc.Options{AttemptTimeout: 100 * time.Millisecond})
-	behind := c.ids[1]
-	var asked atomic.Int64
-	c.nodes[behind].Before(func(context.Context, string) error { asked.Add(1); return nil })
-	put := func() {
-		t.Helper()
-		if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(100)); err != nil {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 2, 2, nil, blockrpc.Options{AttemptTimeout: 100 * time.Millisecond})
+		behind := c.ids[1]
+		var asked atomic.Int64
+		c.nodes[behind].Before(func(context.Context, string) error { asked.Add(1); return nil })
+		put := func() {
+			t.Helper()
+			if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(100)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		put()
+		if err := c.serves[behind].Follow(ringOf(c.ids[:1], 1)); err != nil {
 			t.Fatal(err)
 		}
-	}
-	put()
-	if err := c.serves[behind].Follow(ringOf(c.ids[:1], 1)); err != nil {
-		t.Fatal(err)
-	}
-	put()
-	if asked.Load() != 2 {
-		t.Fatalf("asked %d times", asked.Load())
-	}
+		put()
+		if asked.Load() != 2 {
+			t.Fatalf("asked %d times", asked.Load())
+		}
+	})
 }
 
 func TestNoLayout(t *testing.T) {

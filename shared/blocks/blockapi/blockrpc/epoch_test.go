@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 // later is ring in a later epoch.
@@ -71,23 +72,25 @@ func TestWritesTakeTheNewerRing(t *testing.T) {
 
 // TestARingThatNeverComes: a client whose mirror is cut off gives up in time.
 func TestARingThatNeverComes(t *testing.T) {
-	c := newCluster(t, 1, 1, nil, blockrpc.Options{WriteTimeout: 200 * time.Millisecond, AttemptTimeout: 100 * time.Millisecond})
-	h, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.nodes[c.ids[0]].Adopt(9)
-	if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)); !fault.Is(err, fault.Unavailable) {
-		t.Errorf("Put: %v", err)
-	}
-	if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{h}); !fault.Is(err, fault.Unavailable) {
-		t.Errorf("Reference: %v", err)
-	}
-	if _, err := c.Get(t.Context(), h); err != nil {
-		t.Errorf("Get of what is there: %v", err)
-	}
-	c.nodes[c.ids[0]].Lose(h)
-	if _, err := c.Get(t.Context(), h); !fault.Is(err, fault.Unavailable) {
-		t.Errorf("Get of what may have moved: %v", err)
-	}
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 1, 1, nil, blockrpc.Options{WriteTimeout: 200 * time.Millisecond, AttemptTimeout: 100 * time.Millisecond})
+		h, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.nodes[c.ids[0]].Adopt(9)
+		if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)); !fault.Is(err, fault.Unavailable) {
+			t.Errorf("Put: %v", err)
+		}
+		if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{h}); !fault.Is(err, fault.Unavailable) {
+			t.Errorf("Reference: %v", err)
+		}
+		if _, err := c.Get(t.Context(), h); err != nil {
+			t.Errorf("Get of what is there: %v", err)
+		}
+		c.nodes[c.ids[0]].Lose(h)
+		if _, err := c.Get(t.Context(), h); !fault.Is(err, fault.Unavailable) {
+			t.Errorf("Get of what may have moved: %v", err)
+		}
+	})
 }
