@@ -309,7 +309,11 @@ func TestSlowClientsAreLetGo(t *testing.T) {
 		}
 	}
 
-	put(t, e.client(owner), "large", strings.Repeat("z", 24<<20))
+	patient := start(t, setup{store: e.store}) // on a busy machine, this upload stalls too
+	patient.dir.mu.Lock()
+	patient.dir.buckets[bucket] = e.dir.Resolve(nil, bucket)
+	patient.dir.mu.Unlock()
+	put(t, patient.client(owner), "large", strings.Repeat("z", 24<<20))
 	_, in = e.wire(e.rawHead(e.signed(owner, "GET", "/photos/large", nil)) + "\r\n")
 	for { // nobody reads until the server has given up
 		o := <-e.seen
