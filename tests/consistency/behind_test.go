@@ -88,7 +88,6 @@ func newBehind(t *testing.T, bin string, env []string) *behind {
 		"HANGAR_NATS_URL=" + r.proxy.URL(), "HANGAR_S3_ADDR=" + listen, "HANGAR_K2V_ADDR=" + items, "HANGAR_OPS_ADDR=" + ops,
 	}, env...)
 	gateway := harness.RunWith(t, "gateway", cmd, (*exec.Cmd).Start)
-	t.Cleanup(gateway.Kill)
 	gateway.AwaitHealthy("http://" + ops + "/health")
 
 	r.admin("CreateKey", map[string]any{"name": "to be revoked"}, &r.revoked)

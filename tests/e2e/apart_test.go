@@ -47,7 +47,7 @@ func newApart(t *testing.T, net *netns.Network, servers int) *apart {
 		cmd := exec.Command(harness.Bin(t, service))
 		cmd.Env = append(more, "HANGAR_NATS_URL="+strings.Join(urls, ","), "HANGAR_NATS_CA="+c.secret("ca.crt"), "HANGAR_NATS_USER="+service,
 			"HANGAR_NATS_PASSWORD_FILE="+c.secret(service+"/nats.password"), "HANGAR_NATS_INBOX=_INBOX_"+service, "HANGAR_ZONE=office", "HANGAR_OPS_ADDR=")
-		t.Cleanup(harness.RunWith(t, service, cmd, c.office.Start).Kill)
+		harness.RunWith(t, service, cmd, c.office.Start)
 	}
 	c.office.must("init", "secrets", "--s3", "http://127.0.0.1:3900")
 	c.office.must("init", "cluster", "--meta", "1", "--blocks", "1", "--disks", "--quiet")

@@ -44,7 +44,6 @@ func (h *home) start(env []string, args ...string) {
 func (h *home) launch(cmd *exec.Cmd) {
 	h.t.Helper()
 	h.run = harness.RunWith(h.t, h.Name(), cmd, h.Start)
-	h.t.Cleanup(h.run.Kill)
 }
 
 // await waits until the server has printed the given text.

@@ -105,7 +105,6 @@ func startMinIO(ctx context.Context, t *testing.T, program, drives string) (*har
 		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=minioadmin", "MINIO_ROOT_PASSWORD=minioadmin", "MINIO_REGION=" + harness.Region,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CI_CD=1", "MINIO_COMPRESSION_ENABLE=on", "MINIO_COMPRESSION_EXTENSIONS=.txt", "MINIO_COMPRESSION_ALLOW_ENCRYPTION=on",
 	}, program, "server", drives, "--address", addr)
-	t.Cleanup(p.Kill)
 	p.AwaitHealthy("http://" + addr + "/minio/health/cluster")
 	c := harness.SDKWithKey("http://"+addr, "minioadmin", "minioadmin")
 	for ctx.Err() == nil { // MinIO reports healthy before it serves S3

@@ -70,7 +70,6 @@ func (p machinesPage) join(zone string) *harness.Process {
 	}
 	args := append(strings.Fields(command)[1:], "--zone", zone, "--data", p.t.TempDir())
 	machine := harness.Run(p.t, env, harness.Bin(p.t, "hangar"), args...)
-	p.t.Cleanup(machine.Kill)
 	awaitThat(p.t, p.ctx, zone+" has joined", func() bool { return strings.Contains(machine.Output(), "Ctrl-C") })
 	return machine
 }

@@ -16,7 +16,6 @@ func TestMCAdmin(t *testing.T) {
 	dir, home, addr := t.TempDir(), t.TempDir(), harness.FreeAddr(t)
 	p := harness.Run(t, []string{"HOME=" + home, "MINIO_ROOT_USER=root", "MINIO_ROOT_PASSWORD=password"},
 		harness.Bin(t, "hangar"), "minio", "server", dir, "--address", addr)
-	t.Cleanup(p.Kill)
 	p.AwaitHealthy("http://" + addr + "/minio/health/cluster")
 	env := append(harness.ClientEnv(home, "http://"+addr), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
 	reading := filepath.Join(home, "reading.json")

@@ -26,7 +26,6 @@ func TestReplicationToMinIO(t *testing.T) {
 	p := harness.Run(t, []string{
 		"HOME=" + home, "MINIO_ROOT_USER=root", "MINIO_ROOT_PASSWORD=password", "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
 	}, harness.Bin(t, "hangar"), "minio", "server", t.TempDir(), "--address", s3Addr, "--console-address", admin)
-	t.Cleanup(p.Kill)
 	p.AwaitHealthy("http://" + s3Addr + "/minio/health/cluster")
 	hangar := harness.SDKWithKey("http://"+s3Addr, "root", "password")
 	run := func(name string, ours, theirs int, test func(t *testing.T, from, to *side)) {

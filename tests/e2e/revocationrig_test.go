@@ -39,7 +39,6 @@ func startMinIOMode(t *testing.T, env ...string) minioServer {
 	env = append(env, "HOME="+t.TempDir(), "MINIO_ROOT_USER="+harness.AccessKey, "MINIO_ROOT_PASSWORD="+harness.SecretKey,
 		"HANGAR_ADMIN_TOKEN="+harness.AdminToken, "HANGAR_K2V_ADDR="+k2v)
 	p := harness.Run(t, env, harness.Bin(t, "hangar"), "minio", "server", t.TempDir(), "--address", s3, "--console-address", console)
-	t.Cleanup(p.Kill)
 	s := minioServer{&harness.Server{S3: "http://" + s3, K2V: "http://" + k2v, Admin: "http://" + console}, t, harness.Context(t)}
 	p.AwaitHealthy(s.Admin + "/health")
 	return s

@@ -203,7 +203,6 @@ func TestRootKeyInVault(t *testing.T) {
 	}
 	home, addr, ctx := t.TempDir(), harness.FreeAddr(t), harness.Context(t)
 	vault := harness.Run(t, []string{"HOME=" + home}, program, "server", "-dev", "-dev-root-token-id=root", "-dev-no-store-token", "-dev-listen-address="+addr)
-	t.Cleanup(vault.Kill)
 	order := func(path string, in any) error {
 		body, _ := json.Marshal(in)
 		r, _ := http.NewRequest(http.MethodPost, "http://"+addr+"/v1/"+path, bytes.NewReader(body))

@@ -51,7 +51,6 @@ func newMinIOVolume(t *testing.T, drives string, env ...string) *minioVolume {
 func (v *minioVolume) startMinIO(flags ...string) *harness.Process {
 	v.t.Helper()
 	p := harness.Run(v.t, v.env, "minio", append([]string{"server", v.drives, "--address", v.addr}, flags...)...)
-	v.t.Cleanup(p.Kill)
 	p.AwaitHealthy("http://" + v.addr + "/minio/health/cluster")
 	v.await(p, func() bool { _, err := v.root.ListBuckets(v.ctx, &s3.ListBucketsInput{}); return err == nil })
 	return p
@@ -59,7 +58,6 @@ func (v *minioVolume) startMinIO(flags ...string) *harness.Process {
 
 func (v *minioVolume) startHangar(env ...string) *harness.Process {
 	p := harness.Run(v.t, slices.Concat(v.env, env), harness.Bin(v.t, "hangar"), "minio", "server", v.drives, "--address", v.addr)
-	v.t.Cleanup(p.Kill)
 	return p
 }
 

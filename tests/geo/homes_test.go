@@ -106,7 +106,6 @@ func (h *home) start(env []string, args ...string) {
 	cmd := exec.Command(harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
 	cmd.Env = append([]string{}, env...)
 	h.run = harness.RunWith(h.t, h.Name(), cmd, h.Start)
-	h.t.Cleanup(h.run.Kill)
 }
 
 // await waits until the server's output contains the given text.

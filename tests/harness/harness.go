@@ -120,7 +120,7 @@ func StartOn(t testing.TB, dir string, env ...string) *Server {
 // Restart starts the process again after Kill or Stop.
 func (s *Server) Restart() {
 	s.t.Helper()
-	s.p = Run(s.t, s.Env, Bin(s.t, "hangar"), "server", "--data", s.Dir)
+	s.launch()
 	s.p.AwaitHealthy(s.Admin + "/health")
 }
 
@@ -128,8 +128,17 @@ func (s *Server) Restart() {
 // is served.
 func (s *Server) RestartFailing() {
 	s.t.Helper()
-	s.p = Run(s.t, s.Env, Bin(s.t, "hangar"), "server", "--data", s.Dir)
+	s.launch()
 	s.p.awaitStatus(s.S3+"/", http.StatusForbidden) // nobody signed
+}
+
+// launch does not use Run, whose cleanup would kill a restarted server before the cleanups that
+// still need it. The cleanup of StartOn stops the newest process.
+func (s *Server) launch() {
+	s.t.Helper()
+	cmd := exec.Command(Bin(s.t, "hangar"), "server", "--data", s.Dir)
+	cmd.Env = append(Environ(), s.Env...)
+	s.p = runLogged(s.t, "hangar", cmd, (*exec.Cmd).Start)
 }
 
 // PID of the running process.
@@ -218,7 +227,7 @@ func Long(t testing.TB) {
 }
 
 // Run starts a program with env added to the environment. Its output is
-// logged when the test fails.
+// logged when the test fails. If it still runs when the test ends, it is killed.
 func Run(t testing.TB, env []string, name string, args ...string) *Process {
 	t.Helper()
 	cmd := exec.Command(name, args...)
@@ -229,6 +238,14 @@ func Run(t testing.TB, env []string, name string, args ...string) *Process {
 // RunWith starts cmd with a function of the caller, as inside a test host. What
 // it is called stands before its output in the log of a test that fails.
 func RunWith(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd) error) *Process {
+	t.Helper()
+	p := runLogged(t, called, cmd, start)
+	t.Cleanup(p.Kill)
+	return p
+}
+
+// runLogged is RunWith for a caller that ends the process itself.
+func runLogged(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd) error) *Process {
 	t.Helper()
 	p, err := Launch(cmd, start)
 	if err != nil {

@@ -28,7 +28,6 @@ func startMachine(t *testing.T, zone string, env []string, args ...string) machi
 	m := machine{t, harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
 	env = append(env, "HANGAR_ZONE="+zone, "HANGAR_S3_ADDR="+m.s3, "HANGAR_ADMIN_ADDR="+m.admin, "HANGAR_CLUSTER_ADDR="+m.cluster, "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=")
 	p := harness.Run(t, env, harness.Bin(t, "hangar"), append(args, "--data", t.TempDir())...)
-	t.Cleanup(p.Kill)
 	p.AwaitHealthy("http://" + m.admin + "/health")
 	return m
 }

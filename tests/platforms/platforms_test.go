@@ -42,7 +42,6 @@ func newServer(t *testing.T, b build) *server {
 	t.Helper()
 	s := &server{build: b, t: t, dir: filepath.Join(t.TempDir(), "my data"), s3Addr: harness.FreeAddr(t), adminAddr: harness.FreeAddr(t)}
 	s.start()
-	t.Cleanup(func() { s.process.Kill() })
 	return s
 }
 

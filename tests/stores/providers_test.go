@@ -198,11 +198,10 @@ func awaitPeer(t *testing.T, addr, region string) *store {
 
 func startMinIO(t *testing.T) *store {
 	addr := harness.FreeAddr(t)
-	p := harness.Run(t, []string{
+	harness.Run(t, []string{
 		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + peerKey.AccessKeyID, "MINIO_ROOT_PASSWORD=" + peerKey.SecretAccessKey,
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CI_CD=1",
 	}, peer(t, "minio"), "server", t.TempDir(), "--address", addr)
-	t.Cleanup(p.Kill)
 	return awaitPeer(t, addr, "us-east-1")
 }
 
@@ -221,7 +220,7 @@ s3_region = "garage"
 api_bind_addr = %[4]q
 `, dir, rpc, strings.Repeat("ab", 32), addr), 0o600))
 	env := []string{"GARAGE_CONFIG_FILE=" + config}
-	t.Cleanup(harness.Run(t, env, program, "server").Kill)
+	harness.Run(t, env, program, "server")
 	await(t, func() error { _, err := harness.TryCommand(t, env, program, "status"); return err })
 	node, _, _ := strings.Cut(harness.Command(t, env, program, "node", "id", "-q"), "@")
 	for _, command := range []string{
@@ -244,7 +243,6 @@ func startSeaweedFS(t *testing.T) *store {
 	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc"} {
 		args = append(args, "-"+name+"="+port(harness.FreeAddr(t)))
 	}
-	p := harness.Run(t, []string{"HOME=" + dir, "AWS_ACCESS_KEY_ID=" + peerKey.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + peerKey.SecretAccessKey}, program, args...)
-	t.Cleanup(p.Kill)
+	harness.Run(t, []string{"HOME=" + dir, "AWS_ACCESS_KEY_ID=" + peerKey.AccessKeyID, "AWS_SECRET_ACCESS_KEY=" + peerKey.SecretAccessKey}, program, args...)
 	return awaitPeer(t, addr, "us-east-1")
 }

@@ -49,7 +49,6 @@ func (m *machine) launch(args ...string) {
 	cmd := exec.Command("unshare", append(named, args...)...) //nolint:noctx // it ends with the test
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HANGAR_OPS_ADDR=" + opsAddr, "HANGAR_META_TOMBSTONE_GRACE=2s", "HANGAR_META_REPAIR_INTERVAL=2s"}, m.env...)
 	m.run = harness.RunWith(m.t, m.host.Name(), cmd, m.host.Start)
-	m.t.Cleanup(m.run.Kill)
 }
 
 // outcome waits until the server is ready or has exited, and reports whether it is ready.

@@ -220,8 +220,7 @@ func (p pair) testMirror(t *testing.T) {
 		if err := os.Mkdir(filepath.Join(s.home, "mirror"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		process := harness.RunWith(t, "mc mirror", s.mc(t, "mirror", "--watch", "--remove", "root"+bucket, "mirror"), (*exec.Cmd).Start)
-		t.Cleanup(process.Kill)
+		harness.RunWith(t, "mc mirror", s.mc(t, "mirror", "--watch", "--remove", "root"+bucket, "mirror"), (*exec.Cmd).Start)
 	}
 	p.same(t, "the mirror", func(s *store) string {
 		has := func(name string) bool {

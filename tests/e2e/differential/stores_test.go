@@ -112,7 +112,6 @@ func start(t *testing.T, real bool) *store {
 		"MINIO_UPDATE=off", "MINIO_BROWSER=off", "MINIO_CI_CD=1",
 		"MINIO_NOTIFY_WEBHOOK_ENABLE_PRIMARY=on", "MINIO_NOTIFY_WEBHOOK_ENDPOINT_PRIMARY=" + s.hook.serve(t),
 	}, command[0], append(command[1:], "server", s.dataDir, "--address", addr)...)
-	t.Cleanup(process.Kill) // runs before the server's directories are removed
 	process.AwaitHealthy(s.url + "/minio/health/cluster")
 	return s
 }
