@@ -132,7 +132,9 @@ func (s *session) renew(ctx context.Context) error {
 			return errChanged
 		}
 		if time.Since(renewed) >= s.timing.renewal {
-			if renewed = time.Now(); s.save(context.WithoutCancel(ctx)) != nil {
+			renewed = time.Now()
+			if err := s.save(context.WithoutCancel(ctx)); err != nil {
+				s.log.WarnContext(ctx, "cannot renew the replication lease; the current uploads are cancelled and will be repeated", "error", err)
 				return errLease
 			}
 		}
