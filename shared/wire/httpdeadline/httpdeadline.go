@@ -7,6 +7,7 @@
 package httpdeadline
 
 import (
+	"net"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -15,6 +16,10 @@ import (
 // Renew makes srv restart the given timeout for each of these steps: reading the first byte of a
 // body, writing "100 Continue" or an error response, and draining a body that the handler did not
 // read. Call Renew after the handlers of srv are set.
+//
+// A connection that times out before its first request is closed without a response. Clients keep
+// such spare connections in their pools, and would take the error for the answer to their next
+// request.
 func Renew(srv *fasthttp.Server, stall time.Duration) {
 	srv.HeaderReceived = func(h *fasthttp.RequestHeader) (c fasthttp.RequestConfig) {
 		if n := h.ContentLength(); n > 0 || n == -1 {
@@ -34,6 +39,11 @@ func Renew(srv *fasthttp.Server, stall time.Duration) {
 	}
 	refuse := srv.ErrorHandler
 	srv.ErrorHandler = func(c *fasthttp.RequestCtx, err error) {
+		//nolint:errorlint // fasthttp wraps the error once a request has begun
+		if e, ok := err.(net.Error); ok && e.Timeout() && len(c.Request.Header.RawHeaders()) == 0 {
+			c.Conn().Close()
+			return
+		}
 		refuse(c, err)
 		_ = c.Conn().SetWriteDeadline(time.Now().Add(stall))
 	}

@@ -89,6 +89,7 @@ func TestDeadlinesBelongToOneRequest(t *testing.T) {
 			lifecycletest.Step{Rest: rest, Send: "abcdef", Want: 200}),
 		steps("PUT whose body nobody reads", lifecycletest.Step{Send: strings.Replace(put, "/a", "/slow", 1) + "\r\na", Want: 200}, lifecycletest.Step{Rest: late, Send: "bcdef"}),
 		last(one("a refused PUT", strings.Replace(put, "/a", "/refused", 1)+ask, 403)),
+		last(one("half a head", "GET /a HTTP/1.1\r\n", 418)),
 		last(one("no HTTP", "nonsense\r\n\r\n", 418)),
 		last(one("an unknown method", "BREW /a HTTP/1.1\r\nHost: h\r\n\r\n", 418)),
 		last(one("long headers", "GET /a HTTP/1.1\r\nHost: h\r\nx: "+strings.Repeat("x", 20<<10)+"\r\n\r\n", 418)),

@@ -29,8 +29,9 @@ type Step struct {
 }
 
 // AnswersAfterPauses checks that a server answers the second request on a connection, for every
-// pair of exchanges and every idle pause between the two. The test uses a fake clock. Each call of
-// the function `begin` must return the Serve method of a new server.
+// pair of exchanges and every idle pause between the two, and that it closes an unused connection
+// without a response. The test uses a fake clock. Each call of the function `begin` must return the
+// Serve method of a new server.
 func AnswersAfterPauses(t *testing.T, begin func() (serve func(context.Context, net.Listener) error), pauses []time.Duration, all []Exchange) {
 	t.Helper()
 	// Goroutines that outlive a server, such as the clock for its Date header, must start outside the
@@ -39,6 +40,16 @@ func AnswersAfterPauses(t *testing.T, begin func() (serve func(context.Context, 
 		if err := runExchanges(dial(), 0, all[0]); err != nil {
 			t.Fatal(err)
 		}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		OverPipes(t, begin(), func(dial func() net.Conn, _ func()) {
+			unused := dial()
+			defer unused.Close()
+			if answer, err := io.ReadAll(unused); err != nil || len(answer) > 0 {
+				t.Errorf("a connection without a request got %q, %v", answer, err)
+			}
+		})
+		time.Sleep(time.Hour) // lets the server's remaining goroutines exit
 	})
 	for _, first := range all {
 		if first.Last {
