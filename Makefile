@@ -82,6 +82,10 @@ compose-images: build
 # MODULE:PATTERN,FLAG and, after --, flags for all suites. RUNNER_FLAGS='-slowest 20' lists slow tests.
 RUNNER := $(TOOLS)/runner
 TEST    = $(RUNNER) $(RUNNER_FLAGS)
+# The quick targets keep their temporary files in memory. SCRATCH= puts them on the disk, as all
+# other targets do.
+SCRATCH ?= $(wildcard /dev/shm)
+QUICK   = $(TEST) -scratch=$(SCRATCH)
 # Go's test cache does not know which binaries a test starts. make vet does the vetting.
 FRESH  := -- -vet=off -count=1
 
@@ -101,11 +105,11 @@ test-tools:
 	@$(MAKE) --no-print-directory -j2 clients build released runner
 
 unit: runner ## the quick loop: unit tests; unchanged packages are not run again
-	@$(TEST) $(UNIT) -- -vet=off -short
+	@$(QUICK) $(UNIT) -- -vet=off -short
 
 ifeq ($(HOST_OS),Linux)
 test: test-tools ## unit tests, then real processes with real clients, faults and upgrades
-	@$(TEST) $(UNIT) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m
+	@$(QUICK) $(UNIT) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m
 else
 test: runner
 	@$(TEST) $(UNIT) $(FRESH) -short -timeout=20m
@@ -122,7 +126,7 @@ COUNT  ?= 1
 LOAD   ?= 1
 SUITES ?= UNIT SYSTEM
 stress: test-tools ## repeat tests in shuffled order under CPU load, and print failure rates; ROUNDS=20 COUNT=5 SUITES=UNIT LOAD=2 RUN=TestName
-	@$(TEST) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
+	@$(QUICK) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
 
 # With the race detector the tests are bound by CPU time, so fewer run at once.
 race: runner ## unit tests with the race detector

@@ -44,7 +44,7 @@ func seed(t *testing.T) uint64 {
 func evidence(t *testing.T, seed uint64) string {
 	dir := os.Getenv("HANGAR_EVIDENCE")
 	if dir == "" {
-		dir = filepath.Join(os.TempDir(), "hangar-consistency")
+		dir = filepath.Join(bin(t), "evidence")
 	}
 	return filepath.Join(dir, filepath.Base(t.Name())+"-"+strconv.FormatUint(seed, 10))
 }
@@ -85,7 +85,7 @@ func run(t *testing.T, seed uint64, length time.Duration, relayout bool) {
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	s := seed(t)
-	if !long() || os.Getenv("HANGAR_SEED") != "" {
+	if !harness.IsLong() || os.Getenv("HANGAR_SEED") != "" {
 		run(t, s, harness.Length(t, shortRun), true)
 		return
 	}
@@ -112,7 +112,8 @@ var regressions = []struct {
 // TestRegressions plays again what once found something.
 func TestRegressions(t *testing.T) {
 	t.Parallel()
-	if long() && os.Getenv("HANGAR_SEED") != "" {
+	harness.Long(t) // TestFaults is the short form
+	if os.Getenv("HANGAR_SEED") != "" {
 		t.Skip("one seed is asked for")
 	}
 	for _, r := range regressions {

@@ -21,7 +21,7 @@ func TestDriverDies(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
 	rounds := 1
-	if long() {
+	if harness.IsLong() {
 		rounds = 16
 	}
 	s := seed(t)

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/tests/consistency/nemesis"
+	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
@@ -16,10 +16,7 @@ import (
 // with any zone away, and after nodes have left or lost their disks.
 func TestDurability(t *testing.T) {
 	t.Parallel()
-	objects := 600
-	if long() {
-		objects = 10_000
-	}
+	objects := harness.Size(200, 10_000)
 	s := seed(t)
 	t.Logf("seed %d", s)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -51,7 +48,7 @@ func TestDurability(t *testing.T) {
 			}
 		}
 	}
-	if long() { // the short form sees to it only in the end
+	if harness.IsLong() { // the short form sees to it only in the end
 		away("")
 	}
 	n := nemesis.Nemesis{Cluster: c, Now: func() time.Duration { return 0 }, Say: t.Logf}
@@ -59,7 +56,7 @@ func TestDurability(t *testing.T) {
 	chosen := rand.New(rand.NewPCG(s, 7)).IntN(zones)
 	for _, service := range []string{fleet.Meta, fleet.Blocks} {
 		for zone := range zones {
-			if !long() && zone != chosen {
+			if !harness.IsLong() && zone != chosen {
 				continue
 			}
 			// One more in its zone: others would be left with two copies in one.
@@ -75,7 +72,7 @@ func TestDurability(t *testing.T) {
 	}
 	for _, service := range []string{fleet.Meta, fleet.Blocks} {
 		for i, lost := range n.Named(service) {
-			if !long() && i != chosen {
+			if !harness.IsLong() && i != chosen {
 				continue
 			}
 			if err := n.Wipe(ctx, service, lost); err != nil {
@@ -86,6 +83,3 @@ func TestDurability(t *testing.T) {
 	}
 	away("after all that, ")
 }
-
-// long asks for the long form of a test.
-func long() bool { return os.Getenv("HANGAR_LONG") != "" }

@@ -34,7 +34,7 @@ func TestHungBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	times := 1
-	if long() {
+	if harness.IsLong() {
 		times = 3
 	}
 	for round := range times {

@@ -57,14 +57,15 @@ func TestSealedUnderFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	endure(t, Run{Cluster: c, Plan: plan.New(seed(t), harness.Length(t, shortRun), nemesis.Kinds(c, true)), Load: Usual}, harness.Length(t, shortRun))
+	length := harness.Length(t, harness.Size(shortRun/2, shortRun))
+	endure(t, Run{Cluster: c, Plan: plan.New(seed(t), length, nemesis.Kinds(c, true)), Load: Usual}, length)
 }
 
 // TestOldDataIsSealedUnderFaults adds a root key to a cluster under load, and kills processes while
 // the existing data is being encrypted.
 func TestOldDataIsSealedUnderFaults(t *testing.T) {
 	t.Parallel()
-	if !long() {
+	if !harness.IsLong() {
 		t.Skip("part of the long form: the sealing gives way to the clients, and takes minutes")
 	}
 	file, env := keyFile(t)

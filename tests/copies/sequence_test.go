@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/tests/harness"
 )
 
 // step is an operation and its number. The first step of a sequence is "buckets", which chooses
@@ -136,10 +138,7 @@ func TestSequences(t *testing.T) {
 		parse(t, text).test(t)
 		return
 	}
-	first, last := uint64(1), uint64(2)
-	if os.Getenv("HANGAR_LONG") != "" {
-		last = 500
-	}
+	first, last := uint64(1), harness.Size[uint64](2, 500)
 	if text := os.Getenv("HANGAR_TEST_SEEDS"); text != "" {
 		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil {
 			t.Fatalf("HANGAR_TEST_SEEDS is written like 1-500: %v", err)

@@ -33,10 +33,7 @@ type cluster struct {
 // rounds.
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	days := 1
-	if os.Getenv("HANGAR_LONG") != "" {
-		days = 5
-	}
+	days := harness.Size(1, 5)
 	c := &cluster{t: t, devCluster: startDev(t, t.TempDir())}
 	c.facts = &facts{t: t, s3: func() string { return c.S3[0] }, admin: func() string { return c.Admin }}
 	for day := range days {

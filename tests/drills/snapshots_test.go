@@ -51,7 +51,7 @@ func TestMachinesOfDifferentTimes(t *testing.T) {
 		must(t, errors.Join(f.Start(x.Name), f.AwaitHealthy(t.Context(), x.Name)))
 	}
 	m.settle("all machines are restored", "meta-1")
-	if os.Getenv("HANGAR_LONG") != "" {
+	if harness.IsLong() {
 		m.oneMachine()
 		m.twoMachines()
 	}

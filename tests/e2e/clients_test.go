@@ -123,7 +123,8 @@ func TestRcloneSyncAndCheck(t *testing.T) {
 	home := t.TempDir()
 	env := harness.ClientEnv(home, s.S3)
 	tree := filepath.Join(home, "tree")
-	for i := range 2000 {
+	files := harness.Size(400, 2000)
+	for i := range files {
 		size := (i * 37) % 9000
 		if i%400 == 0 {
 			size = 6 << 20
@@ -140,7 +141,7 @@ func TestRcloneSyncAndCheck(t *testing.T) {
 	}
 	harness.Command(t, env, "rclone", "sync", tree, remote)
 	harness.Command(t, env, "rclone", "check", tree, remote)
-	if out := harness.Command(t, env, "rclone", "size", remote); !strings.Contains(out, "1.950k (1950)") && !strings.Contains(out, "1950") {
+	if out := harness.Command(t, env, "rclone", "size", "--json", remote); !strings.Contains(out, fmt.Sprintf(`"count":%d,`, files-files/40)) {
 		t.Fatalf("size printed %q", out)
 	}
 	harness.Command(t, env, "rclone", "purge", remote)

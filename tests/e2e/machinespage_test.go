@@ -123,7 +123,7 @@ func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 		}
 		return err
 	})
-	if os.Getenv("HANGAR_LONG") != "" {
+	if harness.IsLong() {
 		lockOutDeadMachine(openMachines(t))
 	}
 }

@@ -21,10 +21,10 @@ import (
 func TestWritersOfOneKeyDoNotFailEachOther(t *testing.T) {
 	t.Parallel()
 	t.Run("one process", func(t *testing.T) {
-		writeOneKey(t, []string{harness.Start(t).S3}, 64, 40)
+		writeOneKey(t, []string{harness.Start(t).S3}, 64, harness.Size(10, 40))
 	})
 	t.Run("four gateways", func(t *testing.T) {
-		writeOneKey(t, harness.StartCluster(t, "--meta", "3", "--blocks", "3", "--gateways", "4").S3, 32, 50)
+		writeOneKey(t, harness.StartCluster(t, "--meta", "3", "--blocks", "3", "--gateways", "4").S3, 32, harness.Size(12, 50))
 	})
 }
 

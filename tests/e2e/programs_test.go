@@ -35,7 +35,8 @@ func needLibraries(t *testing.T, folder string) {
 
 // programEnv returns the environment of a client program that uses a bucket. It sets no region.
 func programEnv(t *testing.T, s *harness.Server, bucket string) []string {
-	return append(harness.BareEnv(t.TempDir(), s.S3), "BUCKET="+bucket)
+	// Python must write its bytecode cache, or it compiles all libraries on every start.
+	return append(harness.BareEnv(t.TempDir(), s.S3), "BUCKET="+bucket, "PYTHONDONTWRITEBYTECODE=")
 }
 
 // runProgram runs a client program on a new bucket of the shared server. If the program fails, the

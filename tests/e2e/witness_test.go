@@ -153,7 +153,7 @@ func TestTwoHomesAndAWitness(t *testing.T) {
 	net.Heal()
 	all.check(ctx, b)
 	all.add(ctx, b, "while a is gone", 2<<20)
-	if os.Getenv("HANGAR_LONG") == "" {
+	if !harness.IsLong() {
 		return
 	}
 

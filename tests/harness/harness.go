@@ -218,14 +218,6 @@ func Environ() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "HANGAR_") })
 }
 
-// Long skips a test that belongs to make test-all, unless HANGAR_LONG is set.
-func Long(t testing.TB) {
-	t.Helper()
-	if os.Getenv("HANGAR_LONG") == "" {
-		t.Skip("long form: run make test-all, or set HANGAR_LONG=1")
-	}
-}
-
 // Run starts a program with env added to the environment. Its output is
 // logged when the test fails. If it still runs when the test ends, it is killed.
 func Run(t testing.TB, env []string, name string, args ...string) *Process {

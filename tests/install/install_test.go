@@ -86,7 +86,7 @@ func (o *outside) write(name, content string) {
 func TestProgram(t *testing.T) {
 	const program = "hangar.example/hangar.git/services/standalone/cmd/hangar"
 	o := goOutside(t)
-	if os.Getenv("HANGAR_LONG") == "" {
+	if !harness.IsLong() {
 		o.run("go", "install", "-n", program+"@main")
 		return
 	}

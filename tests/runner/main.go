@@ -22,6 +22,7 @@ type options struct {
 	rounds       int
 	load         int
 	allowedSkips string
+	scratch      string
 	slowest      int
 	suites       []suite
 	testFlags    []string
@@ -55,6 +56,7 @@ func parseArgs(args []string) (options, error) {
 	flags.IntVar(&o.rounds, "rounds", 0, "repeat the tests this often in shuffled order, and print failure rates")
 	flags.IntVar(&o.load, "load", 0, "keep this many other processes busy while the tests run")
 	flags.StringVar(&o.allowedSkips, "allowed-skips", "", "a file of regular expressions; a test that skips for any other reason fails")
+	flags.StringVar(&o.scratch, "scratch", "", "keep temporary files in this tmpfs, if it has enough space")
 	flags.IntVar(&o.slowest, "slowest", 0, "list this many of the slowest tests")
 	if err := flags.Parse(args); err != nil {
 		return o, err

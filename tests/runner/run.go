@@ -60,6 +60,9 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 			return err
 		}
 	}
+	if err := useScratch(o.scratch, r); err != nil {
+		return err
+	}
 	stopLoad, err := startLoad(o.load)
 	if err != nil {
 		return err

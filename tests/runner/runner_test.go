@@ -116,3 +116,11 @@ func TestNothingFailsSilently(t *testing.T) {
 		})
 	}
 }
+
+func TestUnusableScratchDirectory(t *testing.T) {
+	out, err := runOn(t, `func TestFiles(t *testing.T) { t.TempDir() }`, "-scratch", "missing")
+	if err != nil {
+		t.Error(err)
+	}
+	wantText(t, out, "Temporary files stay in "+os.TempDir(), "1 passed, 0 failed")
+}

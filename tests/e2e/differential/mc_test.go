@@ -130,7 +130,7 @@ rb|--force|root/photos
 
 func (p pair) testMC(t *testing.T) {
 	for _, command := range commands {
-		if command, rare := strings.CutPrefix(command, "+"); !rare || long() {
+		if command, rare := strings.CutPrefix(command, "+"); !rare || harness.IsLong() {
 			p.sameMC(t, command)
 		}
 	}

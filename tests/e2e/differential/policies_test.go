@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"hangar.example/hangar.git/tests/harness"
 )
 
 var (
@@ -160,7 +162,7 @@ func (p pair) testPolicies(t *testing.T) {
 	for i, text := range policies {
 		p.prepare(t, call("PUT", adminAPI+"add-canned-policy", "name=tried", text), attach("tried"))
 		p.sameDecisions(t, text, func(*store) user { return anna })
-		if (i == 0 || long()) && !strings.Contains(text, "admin:") {
+		if (i == 0 || harness.IsLong()) && !strings.Contains(text, "admin:") {
 			p.sameDecisions(t, "the service account, "+text, func(*store) user { return robot })
 		}
 	}

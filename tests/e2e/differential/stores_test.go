@@ -79,11 +79,9 @@ func TestSameAnswersAsMinIO(t *testing.T) {
 	t.Run("differences", p.testDifferences)
 }
 
-func long() bool { return os.Getenv("HANGAR_LONG") != "" }
-
 func seeds(t *testing.T) func(func(uint64) bool) {
 	first, last := uint64(1), uint64(2)
-	if long() {
+	if harness.IsLong() {
 		last = 20
 	}
 	if text := os.Getenv("HANGAR_TEST_SEEDS"); text != "" {

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+
+	"hangar.example/hangar.git/shared/disk/freespace"
+)
+
+// scratchBytes is the free space that a file system needs to hold the temporary files of the tests.
+const scratchBytes = 6 << 30
+
+// useScratch points TMPDIR at dir, which is meant to be a tmpfs: the tests then do not wait for
+// fsync. If dir is unsuitable, it says so and leaves TMPDIR unchanged. There is no subdirectory for
+// each run, because the value of TMPDIR is part of the key of Go's test cache.
+func useScratch(dir string, r *report) error {
+	if dir == "" {
+		return nil
+	}
+	if err := checkScratch(dir); err != nil {
+		r.printf("Temporary files stay in %s, which may be slower: %v\n", os.TempDir(), err)
+		return nil
+	}
+	return os.Setenv("TMPDIR", dir)
+}
+
+func checkScratch(dir string) error {
+	free, err := freespace.Ask(dir)
+	if err != nil {
+		return err
+	}
+	if free < scratchBytes {
+		return fmt.Errorf("%s has less than %d GiB free", dir, scratchBytes>>30)
+	}
+	return checkExecutable(dir)
+}
+
+// checkExecutable fails on a file system that is mounted with noexec, because go test runs the test
+// binaries from TMPDIR.
+func checkExecutable(dir string) (err error) {
+	f, err := os.CreateTemp(dir, "hangar")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.Remove(f.Name())) }()
+	if err := errors.Join(f.Chmod(0o700), f.Close()); err != nil {
+		return err
+	}
+	_, err = exec.LookPath(f.Name())
+	return err
+}
