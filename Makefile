@@ -95,7 +95,7 @@ UNIT   := $(UNITS),-p=4,-parallel=4
 DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
 # The consistency tests run alone: their clusters under load would starve any test beside them.
 SYSTEM := tests:./consistency/...,-parallel=4 \
-	tests:./e2e/...,./drills/...,./geo,./upgrade,./copies,./stores,./harness/...,./install,-p=2,-parallel=4
+	tests:./e2e/...,./geo,./drills/...,./install,./upgrade,./copies,./stores,./harness/...,-p=2,-parallel=4
 
 runner:
 	@$(GO) build -o $(RUNNER) ./tests/runner
