@@ -43,6 +43,17 @@ func Launch(t *testing.T, extra ...chromedp.ExecAllocatorOption) context.Context
 	t.Cleanup(cancel)
 	// The sandbox works neither for root nor in most containers.
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WSURLReadTimeout(3*time.Minute))
+	// A killed Chromium leaves its socket behind. The path of t.TempDir can be too long for one.
+	temp, err := os.MkdirTemp("", "chromium") //nolint:usetesting // see above
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(temp); err != nil {
+			t.Error(err)
+		}
+	})
+	options = append(options, chromedp.Env("TMPDIR="+temp))
 	ctx, quit := chromedp.NewExecAllocator(ctx, append(options, extra...)...)
 	t.Cleanup(quit)
 	ctx, closeTab := chromedp.NewContext(ctx)
