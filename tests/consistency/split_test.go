@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
@@ -38,6 +39,7 @@ func TestSplitPartitions(t *testing.T) {
 				if client.PutObject(ctx, object(i)) == nil {
 					acked[w] = append(acked[w], i)
 				}
+				time.Sleep(harness.Size(50*time.Millisecond, 0)) // paces the load, which would use all CPU time
 			}
 		})
 	}

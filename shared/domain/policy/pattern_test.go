@@ -20,7 +20,11 @@ func TestPatterns(t *testing.T) {
 		}
 		return string(b)
 	}
-	for i := range 60_000 {
+	patterns := 60_000
+	if testing.Short() {
+		patterns = 15_000
+	}
+	for i := range patterns {
 		p, s := text("ab*?ü", 6), text("abü", 8)
 		if i%3 == 0 { // longer than one word of the position bit set
 			p, s = text("a*?", 9)+"b"+text("a?", 70)+text("a*?", 4), text("aab", 200)

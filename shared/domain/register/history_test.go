@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	simSeeds = flag.Int("sim.seeds", 150, "seeds per mix of the simulation")
+	simSeeds = flag.Int("sim.seeds", 0, "seeds per mix of the simulation (default 150, or 50 with -short)")
 	simFrom  = flag.Uint64("sim.from", 1, "first seed of the simulation")
 )
 
@@ -161,7 +161,7 @@ func TestSimulation(t *testing.T) {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			var ends [Indeterminate + 1]int
-			for i := range *simSeeds {
+			for i := range seeds() {
 				seed := *simFrom + uint64(i)
 				s := newSim(seed, m, mutation{})
 				s.play()
@@ -262,4 +262,15 @@ func TestCalmRounds(t *testing.T) {
 			}
 		}
 	}
+}
+
+// seeds is the number of seeds for each mix.
+func seeds() int {
+	switch {
+	case *simSeeds > 0:
+		return *simSeeds
+	case testing.Short():
+		return 50
+	}
+	return 150
 }

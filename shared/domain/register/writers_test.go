@@ -16,7 +16,7 @@ func TestWritersOfOneRow(t *testing.T) {
 			t.Parallel()
 			m.patient = true
 			failed, all := 0, 0
-			for i := range *simSeeds {
+			for i := range seeds() {
 				seed := *simFrom + uint64(i)
 				s := newSim(seed, m, mutation{})
 				s.mix.calm = i%2 == 0 || m.far > 0

@@ -39,7 +39,11 @@ func (w *world) readAll() {
 }
 
 func TestSharedContentOutlivesEachVersion(t *testing.T) {
-	for seed := range uint64(12) {
+	seeds := uint64(12)
+	if testing.Short() {
+		seeds = 6 // each size with and without the page cache
+	}
+	for seed := range seeds {
 		r, w := rand.New(rand.NewPCG(seed, 42)), newWorld(t)
 		if seed%2 == 0 {
 			w.s.Pages = versions.NewPageCache()

@@ -156,7 +156,7 @@ const keys = 40
 func TestPowerLoss(t *testing.T) {
 	seeds := uint64(40)
 	if testing.Short() {
-		seeds = 12
+		seeds = 6
 	}
 	replayed := int64(0)
 	for seed := range seeds {

@@ -193,7 +193,13 @@ func TestASleepingReplica(t *testing.T) {
 		}
 		stored = append(stored, h)
 	}
-	c.nodes[c.ids[0]].Before(down)
+	c.nodes[c.ids[0]].Before(func(ctx context.Context, _ string) error {
+		select {
+		case <-ctx.Done():
+		case <-t.Context().Done(): // or Close would wait a minute for a third copy that was still on its way
+		}
+		return ctx.Err()
+	})
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // less than one AttemptTimeout
 	defer cancel()
 	for _, h := range stored {
