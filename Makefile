@@ -131,7 +131,7 @@ stress: test-tools ## repeat tests in shuffled order under CPU load, and print f
 # With the race detector the tests are bound by CPU time, so fewer run at once.
 race: runner ## unit tests with the race detector
 	$(SAY) "Unit tests with the race detector"
-	@CGO_ENABLED=1 $(TEST) $(UNITS) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) $(UNITS) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m
 
 FUZZTIME ?= 10m
 fuzz: ## fuzz each parser of untrusted input for FUZZTIME, with a budget for CPU time and allocation
