@@ -42,7 +42,9 @@ func newTrioWith(t testing.TB, grace time.Duration, sync bool) *trio {
 	for i := range c.configs {
 		c.configs[i] = settings(t, t.TempDir())
 		c.configs[i].Grace = grace
-		c.configs[i].Repair = time.Second
+		// Each comparison reads the digests of all slices. Once a second, that starves the test's own
+		// requests on a busy machine. A node that returns is compared at once anyway.
+		c.configs[i].Repair = 10 * time.Second
 		c.configs[i].Sync = sync
 		var err error
 		if c.nodes[i], err = meta.Identify(c.configs[i].Dir); err != nil {
@@ -72,9 +74,9 @@ func (c *trio) start(t testing.TB, i int) {
 	c.running[i] = run(t, c.nats, c.control, c.configs[i])
 }
 
-// digests is what each node that runs sums up, nothing for one that does not serve at the
-// moment: a damaged table is noticed by all stores of a process.
-func (c *trio) digests(t testing.TB) (of [3]metaapi.Digest) {
+// digests returns the digest of each node. It returns an error if a node is too busy to answer, or
+// does not serve at the moment: a damaged table is noticed by all stores of a process.
+func (c *trio) digests(t testing.TB) (of [3]metaapi.Digest, _ error) {
 	t.Helper()
 	q := metaapi.DigestsRequest{Epoch: 1}
 	for p := range layout.Partition(16) {
@@ -82,8 +84,8 @@ func (c *trio) digests(t testing.TB) (of [3]metaapi.Digest) {
 	}
 	for i, n := range c.nodes {
 		reply, err := metarpc.At(c.peers, n).Digests(t.Context(), q)
-		if fault.Is(err, fault.Unavailable) {
-			continue
+		if fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Indeterminate) {
+			return of, fmt.Errorf("node %d: %w", i, err)
 		}
 		if err != nil || reply.Old {
 			t.Fatalf("node %d: %+v, %v", i, reply, err)
@@ -92,17 +94,18 @@ func (c *trio) digests(t testing.TB) (of [3]metaapi.Digest) {
 			of[i] = of[i].Plus(d)
 		}
 	}
-	return of
+	return of, nil
 }
 
 // await returns once all nodes hold the same rows, and that many.
 func (c *trio) await(t testing.TB, rows uint64) {
 	t.Helper()
 	awaitProgress(t, "comparing the nodes", 200*time.Millisecond, func() error {
-		if d := c.digests(t); d[0] != d[1] || d[0] != d[2] || d[0].Rows != rows {
+		d, err := c.digests(t)
+		if err == nil && (d[0] != d[1] || d[0] != d[2] || d[0].Rows != rows) {
 			return fmt.Errorf("they hold %+v, not %d rows alike", d, rows)
 		}
-		return nil
+		return err
 	})
 }
 
