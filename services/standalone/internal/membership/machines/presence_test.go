@@ -69,6 +69,9 @@ func TestNewLinkEndsRelayedConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer relayed.Close()
+	if err := relayed.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
 
 	// Simulate that the port of machine c has become reachable from machine b.
 	direct, err := b.dial(t.Context(), c.listener.Addr().String(), c.Self())
@@ -81,9 +84,6 @@ func TestNewLinkEndsRelayedConnections(t *testing.T) {
 	}
 	go b.serveLink(t.Context(), c.Self(), r.RunID, direct)
 
-	if err := relayed.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-		t.Fatal(err)
-	}
 	if _, err := relayed.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the relayed connection is still open: %v", err)
 	}
