@@ -27,16 +27,14 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestNATS(t *testing.T) {
-	s := rpctest.NATS(t)
 	rpctest.Run(t, func(t *testing.T, o rpc.Options) rpctest.Pair {
-		return rpctest.Connected(t, s, nil, o)
+		return rpctest.Connected(t, rpctest.NATS(t), nil, o)
 	})
 }
 
 func TestLane(t *testing.T) {
-	s := rpctest.NATS(t)
 	rpctest.Run(t, func(t *testing.T, o rpc.Options) rpctest.Pair {
-		return rpctest.Connected(t, s, rpc.NewLane(), o)
+		return rpctest.Connected(t, rpctest.NATS(t), rpc.NewLane(), o)
 	})
 }
 

@@ -35,7 +35,6 @@ func (p past) Call(ctx context.Context, t rpc.Target, m rpc.Message) (rpc.Messag
 // TestPastNATS runs the conformance suite on direct connections, for bulk requests and for small
 // requests.
 func TestPastNATS(t *testing.T) {
-	nats := rpctest.NATS(t)
 	for name, aim := range map[string]func(context.Context, *rpc.Conn, rpc.Target) rpc.Target{
 		"streams": func(ctx context.Context, c *rpc.Conn, t rpc.Target) rpc.Target {
 			if len(t.Nodes) == 1 {
@@ -54,7 +53,7 @@ func TestPastNATS(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rpctest.Run(t, func(t *testing.T, o rpc.Options) rpctest.Pair {
-				p := rpctest.Connected(t, nats, nil, o)
+				p := rpctest.Connected(t, rpctest.NATS(t), nil, o)
 				for _, srv := range p.Servers {
 					if err := srv.(*rpc.Conn).Open(t.Context(), rpc.Inlet{Listen: "127.0.0.1:0"}); err != nil {
 						t.Fatal(err)

@@ -17,6 +17,9 @@ import (
 
 // Run checks that the pairs which open makes keep rpc's contract. open passes
 // o's bounds on to the servers.
+//
+// Each pair needs its own NATS server. The cases use the same subject, and a server keeps the
+// subscriptions of a closed connection until it notices the close.
 func Run(t *testing.T, open func(t *testing.T, o rpc.Options) Pair) {
 	for _, c := range []struct {
 		name string
@@ -203,11 +206,17 @@ func callWithoutListener(t *testing.T, p Pair) {
 }
 
 func callTimesOut(t *testing.T, p Pair) {
-	serve(t, p.Servers[0], one(p).Subject, func(ctx context.Context, _ rpc.Message) (rpc.Message, error) {
-		<-ctx.Done()
+	serve(t, p.Servers[0], one(p).Subject, func(ctx context.Context, m rpc.Message) (rpc.Message, error) {
+		if string(m.Head) == "hang" {
+			<-ctx.Done()
+		}
 		return rpc.Message{}, ctx.Err()
 	})
-	_, err := p.Client.Call(within(t, 50*time.Millisecond), one(p), rpc.Message{})
+	// The first call sets up the connection, which may take longer than the timeout.
+	if _, err := p.Client.Call(t.Context(), one(p), rpc.Message{}); err != nil {
+		t.Fatal(err)
+	}
+	_, err := p.Client.Call(within(t, 50*time.Millisecond), one(p), rpc.Message{Head: []byte("hang")})
 	wantKind(t, err, fault.Indeterminate)
 }
 
@@ -317,13 +326,22 @@ func gatherDropsStrangers(t *testing.T, p Pair) {
 // gatherReportsSilence: one node answers, two exist and do not.
 func gatherReportsSilence(t *testing.T, p Pair) {
 	serve(t, p.Servers[0], subject, echo(0))
+	ctx, cancel := context.WithCancel(within(t, 20*time.Second))
+	defer cancel()
 	answers := 0
-	err := p.Client.Gather(within(t, 100*time.Millisecond), all(p), rpc.Message{}, func(rpc.Answer) bool {
+	count := func(rpc.Answer) bool {
 		answers++
+		cancel()
 		return false
-	})
-	if !errors.Is(err, context.DeadlineExceeded) || answers != 1 {
-		t.Errorf("%d answers, %v", answers, err)
+	}
+	if err := p.Client.Gather(ctx, all(p), rpc.Message{}, count); !errors.Is(err, context.Canceled) || answers != 1 {
+		t.Errorf("all nodes: %d answers, %v", answers, err)
+	}
+	answers = 0
+	silent := rpc.Target{Subject: subject, Nodes: p.Nodes[1:]}
+	err := p.Client.Gather(within(t, 100*time.Millisecond), silent, rpc.Message{}, count)
+	if !errors.Is(err, context.DeadlineExceeded) || answers != 0 {
+		t.Errorf("silent nodes: %d answers, %v", answers, err)
 	}
 }
 

@@ -14,23 +14,29 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
+// handlerDeadline checks that the handler gets the caller's timeout, less a margin for the response.
+// The timeout counts from the arrival of the request, so the time in transit must not matter.
 func handlerDeadline(t *testing.T, p Pair) {
+	const timeout = 10 * time.Second
 	got := make(chan time.Time, 1)
-	least := 20 * time.Millisecond
 	serve(t, p.Servers[0], one(p).Subject, func(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 		d, _ := ctx.Deadline()
 		got <- d
+		margin := 20 * time.Millisecond
 		if m.Near {
-			least = 0
+			margin = 0
+		}
+		if left := time.Until(d); left > timeout-margin {
+			t.Errorf("the handler has %v of the caller's %v", left, timeout)
 		}
 		return rpc.Message{}, nil
 	})
-	ctx := within(t, 10*time.Second)
+	ctx := within(t, timeout)
 	if _, err := p.Client.Call(ctx, one(p), rpc.Message{}); err != nil {
 		t.Fatal(err)
 	}
 	deadline, _ := ctx.Deadline()
-	if early := deadline.Sub(<-got); early < least || early > time.Second {
+	if early := deadline.Sub(<-got); early > time.Second {
 		t.Errorf("the handler's deadline is %v before the caller's", early)
 	}
 }
