@@ -168,10 +168,11 @@ func (s *Service) Run(ctx context.Context) error {
 		if err := s.serveOperator(g, &operator{Set: set, service: s, gate: requests, store: st, repair: r}); err != nil {
 			return err
 		}
-		g.Go("layout", func(ctx context.Context) error { return s.follow(ctx, endpoint, st) })
 		r.start(g, s.ready)
 		s.deps.Telemetry.Health.Register(service, func(context.Context) error { return s.check() })
 		s.deps.Telemetry.Health.Warn(service, s.warnings)
+		// This comes last, because following the first layout makes the node ready.
+		g.Go("layout", func(ctx context.Context) error { return s.follow(ctx, endpoint, st) })
 		return nil
 	})
 }

@@ -246,7 +246,6 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		g.Go("layout", func(ctx context.Context) error { return s.follow(ctx, server, &n) })
 		n.count.work.Go(g, s.onceReady(n.count.run))
 		old.Work.Go(g, s.onceReady(old.Run))
 		repair.Work.Go(g, s.onceReady(repair.Run))
@@ -254,6 +253,8 @@ func (s *Service) Run(ctx context.Context) error {
 		if err := s.operate(g, orders); err != nil {
 			return err
 		}
+		// This comes last, because following the first layout makes the node ready.
+		g.Go("layout", func(ctx context.Context) error { return s.follow(ctx, server, &n) })
 		return nil
 	})
 }
