@@ -21,7 +21,7 @@ import (
 // TestDamagedIndexIsMended checks that a single node recovers a corrupt index from its segments and
 // the metadata, wherever the corruption is.
 func TestDamagedIndexIsMended(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
 	nats, ctl, dir := rpctest.NATS(t), newControl(), t.TempDir()
 	id, err := blocks.Identify(dir)
 	if err != nil {

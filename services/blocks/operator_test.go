@@ -287,7 +287,7 @@ func TestRepairs(t *testing.T) {
 // TestADamagedIndexIsMended: whatever records a damaged table of the index held,
 // they come back from the other nodes.
 func TestADamagedIndexIsMended(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
 	// Tenths of the table: other records each. In the middle is the mark without
 	// which a node does not start.
 	for _, part := range []int64{1, 3, 7, 9} {

@@ -131,7 +131,7 @@ func TestRepairs(t *testing.T) {
 // TestADamagedStoreIsMended: the repair of tables finds one that was damaged under a
 // running node, and says so; its rows come back from other nodes.
 func TestADamagedStoreIsMended(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
 	const n = 600
 	c := newTrio(t, time.Hour)
 	each(t, n, func(ctx context.Context, k metaapi.RowKey, i int) error {
