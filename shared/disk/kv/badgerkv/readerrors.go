@@ -27,15 +27,19 @@ func hookReadErrors() bool {
 	return true
 }
 
-// countingError counts each call of Error as a failed block read. If the caller is a compaction,
-// Error also runs containDamage before the compaction can continue.
+// countingError counts each call of Error from within Badger as a failed block read. If the caller
+// is a compaction, Error also runs containDamage before the compaction can continue. Other calls do
+// not count, because a client's corrupt archive causes the same error.
 type countingError struct{ error }
 
 func (c *countingError) Unwrap() error { return c.error }
 
 func (c *countingError) Error() string {
-	failedBlockReads.Add(1)
-	if compacting() {
+	inBadger, compacting := caller()
+	if inBadger {
+		failedBlockReads.Add(1)
+	}
+	if compacting {
 		stores.Range(func(s, _ any) bool {
 			s.(*Store).containDamage()
 			s.(*Store).requestScan()
@@ -48,20 +52,21 @@ func (c *countingError) Error() string {
 // stores is the set of open stores in this process.
 var stores sync.Map // keyed by *Store
 
-// compacting reports whether the calling goroutine runs a Badger compaction, and is not already
-// inside containDamage.
-func compacting() bool {
+// caller reports whether the calling goroutine is inside Badger, and whether it runs a compaction
+// without already being inside containDamage.
+func caller() (inBadger, compacting bool) {
 	var callers [64]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
 	for more := true; more; {
 		var f runtime.Frame
 		f, more = frames.Next()
 		if strings.HasSuffix(f.Function, "(*Store).containDamage") {
-			return false
+			return inBadger, false
 		}
+		inBadger = inBadger || strings.HasPrefix(f.Function, "github.com/dgraph-io/badger/")
 		if strings.Contains(f.Function, "levelsController).subcompact") {
-			return true
+			return true, true
 		}
 	}
-	return false
+	return inBadger, false
 }
