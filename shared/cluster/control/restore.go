@@ -85,7 +85,11 @@ func (s *state) live() map[string][]byte {
 // replace purges the control stream and writes the given records to it. The parameter `last` is the
 // newest revision seen outside the stream, and the new records get higher revisions.
 func (s *Store) replace(ctx context.Context, records map[string][]byte, last catalog.Revision) (catalog.Revision, error) {
-	info, err := s.stream.Info(ctx)
+	var info *jetstream.StreamInfo
+	err := boundedAttempts(ctx, func(ctx context.Context) (err error) {
+		info, err = s.stream.Info(ctx)
+		return err
+	})
 	if err != nil {
 		return 0, unavailable(err)
 	}
@@ -234,7 +238,11 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 	}
 	records, last := known.live(), known.revision
 	m.mu.Unlock()
-	if _, err := openStream(ctx, s.js, StoreOptions{Replicas: s.wantedReplicas()}); err != nil {
+	err := boundedAttempts(ctx, func(ctx context.Context) error {
+		_, err := openStream(ctx, s.js, StoreOptions{Replicas: s.wantedReplicas()})
+		return err
+	})
+	if err != nil {
 		return 0, unavailable(err)
 	}
 	return s.replace(ctx, records, last)
@@ -242,8 +250,15 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 
 // Born reports whether the control stream exists and has a cluster record.
 func (s *Store) Born(ctx context.Context) (bool, error) {
-	if _, err := s.js.Stream(ctx, streamName); errors.Is(err, jetstream.ErrStreamNotFound) {
+	err := boundedAttempts(ctx, func(ctx context.Context) error {
+		_, err := s.js.Stream(ctx, streamName)
+		return err
+	})
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return false, nil
+	}
+	if err != nil {
+		return false, unavailable(err)
 	}
 	c, _, err := load[catalog.Cluster](ctx, s, keyCluster)
 	return c != nil, err

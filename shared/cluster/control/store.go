@@ -130,6 +130,13 @@ func attempts(ctx context.Context, f func(ctx context.Context) error) error {
 	}
 }
 
+// boundedAttempts is attempts, limited to operationTimeout if ctx has no deadline.
+func boundedAttempts(ctx context.Context, f func(ctx context.Context) error) error {
+	ctx, cancel := withDeadline(ctx)
+	defer cancel()
+	return attempts(ctx, f)
+}
+
 // unsent reports whether err says that a request did not reach JetStream.
 func unsent(err error) bool {
 	for _, e := range []error{nats.ErrNoResponders, jetstream.ErrNoStreamResponse, nats.ErrConnectionReconnecting,
@@ -171,9 +178,7 @@ func withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 // read returns a record as the stream's leader holds it; rev 0 when there
 // never was one.
 func (s *Store) read(ctx context.Context, key string) (e entry, err error) {
-	ctx, cancel := withDeadline(ctx)
-	defer cancel()
-	err = attempts(ctx, func(ctx context.Context) (err error) {
+	err = boundedAttempts(ctx, func(ctx context.Context) (err error) {
 		e, err = readLast(ctx, s.nc, key)
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			e, err = entry{marker: true}, nil
