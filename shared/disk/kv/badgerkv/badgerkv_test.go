@@ -36,6 +36,22 @@ func open(t *testing.T, dir string, opt badgerkv.Options) *badgerkv.Store {
 	return s
 }
 
+// openFlushed returns an open store whose tables hold everything that write committed. Badger
+// flushes memtables in the background, so after a commit a table file may be missing, incomplete or
+// not yet part of the store. Closing the store waits for the flush.
+func openFlushed(t *testing.T, dir string, opt badgerkv.Options, write func(*badgerkv.Store)) *badgerkv.Store {
+	t.Helper()
+	s, err := badgerkv.Open(dir, opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write(s)
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return open(t, dir, opt)
+}
+
 func TestConformance(t *testing.T) {
 	kvtest.Run(t, func(t *testing.T) kv.Store { return open(t, t.TempDir(), small) })
 }
@@ -210,14 +226,15 @@ func TestVerifyFindsDamage(t *testing.T) {
 	dir := t.TempDir()
 	opt := small
 	opt.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
-	s := open(t, dir, opt)
-	for i := range 60 {
-		var b kv.Batch
-		noise := make([]byte, 200<<10)
-		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(noise)
-		b.Set(fmt.Appendf(nil, "%04d", i), noise)
-		commit(t, s, &b)
-	}
+	s := openFlushed(t, dir, opt, func(s *badgerkv.Store) {
+		for i := range 60 {
+			var b kv.Batch
+			noise := make([]byte, 200<<10)
+			_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(noise)
+			b.Set(fmt.Appendf(nil, "%04d", i), noise)
+			commit(t, s, &b)
+		}
+	})
 	rest := func(context.Context, time.Duration) error { return nil }
 	verify := func() error { return s.Verify(t.Context(), rest) }
 	if err := verify(); err != nil {

@@ -142,6 +142,9 @@ func corruptBytes(t *testing.T, path string, rnd *rand.Rand, seen bool) (how str
 	if err != nil || len(data) == 0 {
 		return "empty"
 	}
+	if seen && len(bytes.Trim(data[:len(data)*3/4], "\x00")) == 0 {
+		return "not written yet" // Badger allocates a table file before it fills it
+	}
 	at := rnd.IntN(len(data))
 	for seen && bytes.Contains(data[max(0, at-8):min(len(data), at+72)], []byte{0, 0, 0}) {
 		at = rnd.IntN(len(data) * 3 / 4)
@@ -215,9 +218,8 @@ func TestDamageWhileOpen(t *testing.T) {
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	dir := t.TempDir()
-	s := open(t, dir, small)
 	model := make(map[string]string)
-	fill(t, s, rnd, model, 100)
+	s := openFlushed(t, dir, small, func(s *badgerkv.Store) { fill(t, s, rnd, model, 100) })
 	for range 3 {
 		tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
 		if err != nil || len(tables) == 0 {
@@ -368,16 +370,8 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 	}
 	rnd := rand.New(rand.NewPCG(1, 2))
 	dir := t.TempDir()
-	s, err := badgerkv.Open(dir, small)
-	if err != nil {
-		t.Fatal(err)
-	}
 	model := make(map[string]string)
-	fill(t, s, rnd, model, 40)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	s = open(t, dir, small)
+	s := openFlushed(t, dir, small, func(s *badgerkv.Store) { fill(t, s, rnd, model, 40) })
 	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
