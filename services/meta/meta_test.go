@@ -115,6 +115,12 @@ func run(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Config) *run
 // launch starts a service, which may end by itself.
 func launch(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Config) *running {
 	t.Helper()
+	return launchWith(t, nats, c, cfg, func(s rpc.Server) rpc.Server { return s })
+}
+
+// launchWith is launch with a wrapper around the service's RPC server.
+func launchWith(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Config, wrap func(rpc.Server) rpc.Server) *running {
+	t.Helper()
 	node, err := meta.Identify(cfg.Dir)
 	if err != nil {
 		t.Fatal(err)
@@ -124,7 +130,7 @@ func launch(t testing.TB, nats *natsd.Server, c meta.Control, cfg meta.Config) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := meta.New(cfg, meta.Deps{Server: conn, Caller: conn, Control: c, Telemetry: tel})
+	s, err := meta.New(cfg, meta.Deps{Server: wrap(conn), Caller: conn, Control: c, Telemetry: tel})
 	if err != nil {
 		t.Fatal(err)
 	}

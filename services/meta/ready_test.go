@@ -1,12 +1,10 @@
 package meta_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/services/meta"
-	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
@@ -38,34 +36,25 @@ func TestReadyAfterAllSubscriptions(t *testing.T) {
 	}
 	control := newControl()
 	control.set(ringOf(1, node))
-	conn := rpctest.Connect(t, rpctest.NATS(t), rpc.Options{Node: node})
-	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: 8}, "meta", "test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := &slowServer{Server: conn}
-	s, err := meta.New(cfg, meta.Deps{Server: server, Caller: conn, Control: control, Telemetry: tel})
-	if err != nil {
-		t.Fatal(err)
-	}
-	server.beforeSubscribe = func() {
-		select {
-		case <-s.Ready():
-			t.Error("the node was ready before its last subscription")
-		case <-time.After(100 * time.Millisecond): // the simulated round trip to NATS
-		}
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
+	var r *running
+	launched := make(chan struct{})
+	r = launchWith(t, rpctest.NATS(t), control, cfg, func(s rpc.Server) rpc.Server {
+		return &slowServer{Server: s, beforeSubscribe: func() {
+			<-launched
+			select {
+			case <-r.ready:
+				t.Error("the node was ready before its last subscription")
+			case <-time.After(100 * time.Millisecond): // the simulated round trip to NATS
+			}
+		}}
+	})
+	close(launched)
 	select {
-	case <-s.Ready():
-	case err := <-ended:
-		t.Fatalf("the node stopped before it was ready: %v", err)
+	case <-r.ready:
+	case <-r.ended:
+		t.Fatalf("the node stopped before it was ready: %v", r.stop())
 	}
-	stop()
-	if err := <-ended; err != nil {
+	if err := r.stop(); err != nil {
 		t.Error(err)
 	}
 }
