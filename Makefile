@@ -34,7 +34,9 @@ build: ## build all binaries into bin/ (static)
 		./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
 		./services/blocks/cmd/blocks ./services/admin/cmd/admin ./services/gateway/cmd/floor
 
-run: build ## build, start Hangar on ./data, print how to use it
+run: ## build bin/hangar, start it on ./data, print how to use it
+	$(SAY) "Building bin/hangar (the first time takes a few minutes)"
+	@$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/ ./services/standalone/cmd/hangar
 	@exec $(BIN)/hangar server --data $(DATA)
 
 clean: ## remove what was built; with DATA_TOO=yes also the containers' data and secrets
