@@ -147,7 +147,7 @@ func (s *exportFile) rotate(next catalog.Revision) (aside bool, err error) {
 			return false, err
 		}
 	}
-	if err := os.Link(s.file, fmt.Sprintf("%s.%d", s.file, s.revision)); err != nil && !errors.Is(err, os.ErrExist) {
+	if err := atomicfile.LinkOrCopy(s.file, fmt.Sprintf("%s.%d", s.file, s.revision)); err != nil && !errors.Is(err, os.ErrExist) {
 		return false, err
 	}
 	for older = OlderCopies(s.file); len(older) > olderCopies; older = older[:len(older)-1] {

@@ -68,7 +68,7 @@ func Write(path string, data []byte) error { return write(path, data, osfile.Ren
 // WriteNew is like Write, but never replaces an existing file. If two processes race, one process
 // creates the file and the other gets fs.ErrExist. The created file is durable when either call
 // returns.
-func WriteNew(path string, data []byte) error { return write(path, data, os.Link) }
+func WriteNew(path string, data []byte) error { return write(path, data, moveNew) }
 
 func write(path string, data []byte, move func(from, to string) error) error {
 	f, err := Create(path)

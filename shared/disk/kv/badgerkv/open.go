@@ -10,6 +10,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
+	"github.com/dgraph-io/ristretto/v2/z"
 
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -68,8 +69,11 @@ func lock(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fault.Wrap(fault.Denied, err, "cannot open %s", dir)
 	}
-	if err := osfile.TryLock(f); err != nil {
+	switch err := osfile.TryLock(f); {
+	case errors.Is(err, osfile.ErrLocked):
 		return nil, errors.Join(fault.Wrap(fault.Conflict, err, "%s is in use by another process", dir), f.Close())
+	case err != nil:
+		return nil, errors.Join(fault.Wrap(fault.Denied, err, "the file system of %s has no file locks (flock): "+moveAdvice, dir), f.Close())
 	}
 	return f, nil
 }
@@ -193,7 +197,7 @@ func (s *Store) Close() error {
 	return errors.Join(s.closeBadger(), s.lock.Close())
 }
 
-// writable creates dir, and checks that files can be created in it.
+// writable creates dir, and checks that files can be created in it and mapped into memory.
 func writable(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fault.Wrap(fault.Denied, err, "cannot create %s", dir)
@@ -205,8 +209,30 @@ func writable(dir string) error {
 	case err != nil:
 		return fault.Wrap(fault.Denied, err, "cannot write in %s", dir)
 	}
-	_ = f.Close()
-	return fault.Wrap(fault.Denied, os.Remove(f.Name()), "cannot write in %s", dir)
+	mapErr := probeMapping(f)
+	if err := errors.Join(f.Close(), os.Remove(f.Name())); err != nil {
+		return fault.Wrap(fault.Denied, err, "cannot write in %s", dir)
+	}
+	if osfile.IsDiskFull(mapErr) {
+		return fault.Wrap(fault.StorageFull, mapErr, "no space in %s", dir)
+	}
+	return fault.Wrap(fault.Denied, mapErr, "the file system of %s cannot map files into memory (shared mmap), which the database needs. "+
+		"Mount mergerfs with cache.files=auto-full, or "+moveAdvice, dir)
+}
+
+// moveAdvice applies to any file system that cannot hold a database.
+const moveAdvice = "put the data directory on a local file system, and name this one in HANGAR_BLOCKS_DATA_DIRS (docs/operations/file-systems.md)"
+
+// probeMapping maps a file as Badger does. FUSE file systems in direct I/O mode refuse that.
+func probeMapping(f *os.File) error {
+	if err := f.Truncate(blockBytes); err != nil {
+		return err
+	}
+	mapped, err := z.Mmap(f, true, blockBytes)
+	if err != nil {
+		return err
+	}
+	return z.Munmap(mapped)
 }
 
 // openError classifies an error from opening Badger. The function has to match the error text,

@@ -254,7 +254,7 @@ func (v *salvage) replace() error {
 		return err
 	}
 	for path, data := range v.fixed {
-		if err := os.Link(path, filepath.Join(aside, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := atomicfile.LinkOrCopy(path, filepath.Join(aside, filepath.Base(path))); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 		if err := atomicfile.Write(path, data); err != nil {
