@@ -107,6 +107,8 @@ type Store struct {
 	// replaced; closing breaks off walks meanwhile.
 	using   sync.RWMutex
 	closing atomic.Bool
+	// containments counts the scans that found a corrupt table. Each fails the reads in progress.
+	containments atomic.Int64
 	// committing is read-held by commits.
 	committing sync.RWMutex
 

@@ -68,10 +68,15 @@ func (i *iterator) move(key []byte, seek bool) (valid bool) {
 		i.err = i.reader.fail(fault.New(fault.Unavailable, "%s is being repaired", i.reader.store.dir))
 		return false
 	}
+	before := failedReads.count.Load()
 	if seek {
 		valid = i.mover.Seek(key)
 	} else {
 		valid = i.mover.Next()
+	}
+	if failedReads.failedSince(before) {
+		i.err = i.reader.fail(i.reader.store.unreadableTable())
+		return false
 	}
 	i.ended = !valid
 	return (i.reader.lost == nil || i.checkIntact(valid)) && valid

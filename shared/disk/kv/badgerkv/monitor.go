@@ -64,6 +64,7 @@ func (s *Store) containDamage() (damaged bool) {
 	tables, err := s.tables()
 	if err != nil { // reopening the store finds out which table is corrupt
 		s.opt.Log.Error("the index of a table cannot be read", "dir", s.dir, "error", err)
+		s.containments.Add(1)
 		return true
 	}
 	for _, t := range tables {
@@ -96,7 +97,7 @@ func (s *Store) containDamage() (damaged bool) {
 	if damaged {
 		// Fail all reads in progress. The snapshots of these reads do not include the rewritten keys,
 		// so the reads could miss entries that a compaction now drops.
-		failedBlockReads.Add(1)
+		s.containments.Add(1)
 	}
 	return damaged
 }
@@ -201,8 +202,8 @@ func (s *Store) nearWriteStall() bool {
 func (s *Store) rewrite(keys [][]byte, lost damages) error {
 	s.committing.Lock()
 	defer s.committing.Unlock()
-	for tries := 0; len(keys) > 0; tries++ {
-		before, n := failedBlockReads.Load(), 0
+	for len(keys) > 0 {
+		before, n := failedReads.count.Load(), 0
 		err := s.db.Load().Update(func(txn *badger.Txn) (err error) {
 			for size := 0; n < len(keys) && size < s.MaxBatchBytes()/2 && err == nil; n++ {
 				if lost.between(keys[n], keys[n]) == nil {
@@ -211,26 +212,20 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 					size += wrote
 				}
 			}
-			if err == nil && failedBlockReads.Load() != before {
+			if err == nil && failedReads.failedSince(before) {
 				err = errUnread
 			}
 			return err
 		})
-		switch {
-		case err == nil:
-			keys, tries = keys[n:], 0
-		case !errors.Is(err, errUnread) || tries == rewriteTries:
+		if err != nil {
 			return err
 		}
+		keys = keys[n:]
 	}
 	return nil
 }
 
-// rewriteTries limits the retries of a batch that fails with errUnread. errUnread means that some
-// block read failed during the batch, so the batch's values cannot be trusted. A retry can succeed,
-// because the failed read may have belonged to another goroutine.
-const rewriteTries = 10
-
+// errUnread means that a block read failed during a batch, so the batch's values cannot be trusted.
 var errUnread = errors.New("another table cannot be read")
 
 // rewriteKey writes the current value of a key again, or a tombstone if the key does not exist. The

@@ -12,7 +12,8 @@ import (
 )
 
 // View implements kv.Store. Reading a key that may have been lost returns Corrupt. View returns
-// Unavailable if any table read failed while the callback was running. After Unavailable, the
+// Unavailable if one of the callback's table reads failed, or a corrupt table of this store was
+// found meanwhile. After Unavailable, the
 // caller must discard the callback's results, because the callback may have missed keys.
 func (s *Store) View(read func(kv.Reader) error) error { return s.view(read, false) }
 
@@ -28,7 +29,7 @@ func (s *Store) view(read func(kv.Reader) error, rest bool) error {
 	defer s.using.RUnlock()
 	// Turn an I/O error on a page of a memory-mapped table into a recoverable panic.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	before := failedBlockReads.Load()
+	before := s.containments.Load()
 	txn := s.db.Load().NewTransaction(false)
 	defer txn.Discard()
 	r := &reader{txn: txn, store: s}
@@ -36,14 +37,19 @@ func (s *Store) view(read func(kv.Reader) error, rest bool) error {
 		r.lost = *l
 	}
 	err := read(r)
-	if r.failed == nil && failedBlockReads.Load() != before {
-		r.failed = fault.New(fault.Unavailable, "a table of %s could not be read: the tables are being checked", s.dir)
-		s.requestScan()
+	if r.failed == nil && s.containments.Load() != before {
+		r.failed = s.unreadableTable()
 	}
 	if r.failed != nil {
 		return r.failed
 	}
 	return err
+}
+
+// unreadableTable requests a corruption scan, and returns the error for a read that may have missed keys.
+func (s *Store) unreadableTable() error {
+	s.requestScan()
+	return fault.New(fault.Unavailable, "a table of %s could not be read: the tables are being checked", s.dir)
 }
 
 // reopenTimeout is how long a call waits while the store is being reopened.
@@ -94,7 +100,11 @@ func (r *reader) recoverPanic(err *error) {
 
 func (r *reader) Get(key []byte) (value []byte, found bool, err error) {
 	defer r.recoverPanic(&err)
+	before := failedReads.count.Load()
 	item, err := r.txn.Get(key)
+	if failedReads.failedSince(before) {
+		return nil, false, r.fail(r.store.unreadableTable())
+	}
 	if err != nil && !errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, false, r.fail(fault.Wrap(fault.Internal, err, "get"))
 	}
