@@ -10,6 +10,7 @@ linters:
     - copyloopvar
     - errcheck
     - errorlint
+    - forbidigo
     - funlen
     - govet
     - ineffassign
@@ -24,6 +25,10 @@ linters:
     - usestdlibvars
     - wastedassign
   settings:
+    forbidigo:
+      forbid:
+        - pattern: ^filepath\.Glob$
+          msg: a directory named "disk [1]" would be read as a pattern; use glob.In or os.ReadDir
     funlen:
       lines: 80
       statements: -1

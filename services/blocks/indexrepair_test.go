@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -21,7 +22,7 @@ import (
 // TestDamagedIndexIsMended checks that a single node recovers a corrupt index from its segments and
 // the metadata, wherever the corruption is.
 func TestDamagedIndexIsMended(t *testing.T) {
-	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
+	t.Parallel()
 	nats, ctl, dir := rpctest.NATS(t), newControl(), t.TempDir()
 	id, err := blocks.Identify(dir)
 	if err != nil {
@@ -116,7 +117,7 @@ func damage(t *testing.T, dir string, at float64) {
 	case inLog, noLog, emptyLog:
 		files = "*.mem"
 	}
-	tables, err := filepath.Glob(filepath.Join(dir, "index", files))
+	tables, err := glob.In(dir, "index", files)
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -287,7 +288,7 @@ func TestRepairs(t *testing.T) {
 // TestADamagedIndexIsMended: whatever records a damaged table of the index held,
 // they come back from the other nodes.
 func TestADamagedIndexIsMended(t *testing.T) {
-	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
+	t.Parallel()
 	// Tenths of the table: other records each. In the middle is the mark without
 	// which a node does not start.
 	for _, part := range []int64{1, 3, 7, 9} {
@@ -304,7 +305,7 @@ func mendDamagedIndex(t *testing.T, part int64) {
 	c.alike(blocks, c.ids...)
 	bad := c.ids[1]
 	c.stop(bad) // which writes a table
-	tables, err := filepath.Glob(filepath.Join(c.dirs[bad], "index", "*.sst"))
+	tables, err := glob.In(c.dirs[bad], "index", "*.sst")
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
@@ -18,7 +18,7 @@ import (
 // its size instead.
 func damage(t *testing.T, cfg meta.Config, at float64) {
 	t.Helper()
-	tables, err := filepath.Glob(filepath.Join(cfg.Dir, "rows", "*.sst"))
+	tables, err := glob.In(cfg.Dir, "rows", "*.sst")
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
@@ -63,7 +63,7 @@ func fillRows(t *testing.T, rows metaapi.Rows, n int) (want func(i int) string) 
 // TestDamagedNodeIsMended corrupts a table file on each of three nodes in turn. A lost row must
 // never read as absent, and must be restored from the other nodes.
 func TestDamagedNodeIsMended(t *testing.T) {
-	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
+	t.Parallel()
 	const n = 600
 	c := newTrio(t, time.Hour)
 	want := fillRows(t, c.rows, n)
@@ -99,7 +99,7 @@ func TestDamagedNodeIsMended(t *testing.T) {
 // TestOnlyCopyRefuses checks that a single node with a corrupt table file warns about the loss,
 // refuses reads of the lost rows, serves all other rows, and accepts new rows.
 func TestOnlyCopyRefuses(t *testing.T) {
-	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
+	t.Parallel()
 	const n = 600
 	nats, control, cfg := rpctest.NATS(t), newControl(), settings(t, t.TempDir())
 	node, err := meta.Identify(cfg.Dir)

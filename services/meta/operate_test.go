@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -90,7 +90,7 @@ func TestRepairs(t *testing.T) {
 		}
 	}
 	c.await(t, 50)
-	files, err := filepath.Glob(filepath.Join(c.configs[0].Dir, "bodies", "*.seg"))
+	files, err := glob.In(c.configs[0].Dir, "bodies", "*.seg")
 	if err != nil || len(files) != 1 {
 		t.Fatalf("%v, %v", files, err)
 	}
@@ -131,7 +131,7 @@ func TestRepairs(t *testing.T) {
 // TestADamagedStoreIsMended: the repair of tables finds one that was damaged under a
 // running node, and says so; its rows come back from other nodes.
 func TestADamagedStoreIsMended(t *testing.T) {
-	// Not parallel: a corrupt table file fails concurrent reads in all stores of the process.
+	t.Parallel()
 	const n = 600
 	c := newTrio(t, time.Hour)
 	each(t, n, func(ctx context.Context, k metaapi.RowKey, i int) error {

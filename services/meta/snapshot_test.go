@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -49,7 +50,7 @@ func take(t *testing.T, o nodeapi.Operator, dir string) string {
 
 func snapshotsIn(t *testing.T, dir string) []string {
 	t.Helper()
-	all, err := filepath.Glob(filepath.Join(dir, "*Z"))
+	all, err := glob.In(dir, "*Z")
 	if err != nil || len(all) == 0 {
 		t.Fatalf("snapshots in %s: %v, %v", dir, all, err)
 	}
@@ -246,7 +247,7 @@ func TestScheduledSnapshots(t *testing.T) {
 	c.set(ringOf(1, node))
 	run(t, nats, c, cfg)
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		all, err := filepath.Glob(filepath.Join(cfg.Dir, "snapshots", "*Z"))
+		all, err := glob.In(cfg.Dir, "snapshots", "*Z")
 		if err != nil || time.Now().After(deadline) {
 			t.Fatalf("%v, %v", all, err)
 		}

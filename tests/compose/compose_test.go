@@ -29,6 +29,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -361,7 +362,7 @@ func (d *deployment) logs(t *testing.T) {
 		}
 	}
 	secret := map[string]string{"secret key": d.access.SecretKey, "admin token": d.access.AdminToken}
-	files, err := filepath.Glob(filepath.Join(d.secrets, "*", "*"))
+	files, err := glob.In(d.secrets, "*", "*")
 	must(t, err)
 	for _, f := range files {
 		b, err := os.ReadFile(f)

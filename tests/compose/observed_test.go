@@ -22,6 +22,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/internal/glob"
 )
 
 // watchers are what `make up OBSERVE=yes` starts, but for Grafana, which cannot be
@@ -395,7 +397,7 @@ var quiet = []string{
 // nothing since the test began.
 func (d *observed) emptyPanels(t *testing.T) (empty []string) {
 	t.Helper()
-	files, err := filepath.Glob(root + "/deploy/observability/dashboards/*.json")
+	files, err := glob.In(root, "deploy/observability/dashboards/*.json")
 	must(t, err)
 	n := 0
 	for _, file := range files {

@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -191,7 +192,7 @@ func (s *server) restart(env ...string) {
 // wipe kills the server and deletes all its data.
 func (s *server) wipe() {
 	s.signal(syscall.SIGKILL)
-	for _, folder := range append(value(filepath.Glob(s.path("disk*"))), s.path("data"), s.path("state")) {
+	for _, folder := range append(value(glob.In(s.path("."), "disk*")), s.path("data"), s.path("state")) {
 		must(os.RemoveAll(folder))
 	}
 }

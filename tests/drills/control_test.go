@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -42,7 +43,7 @@ func TestServerWithoutItsControlState(t *testing.T) {
 		{"NATS' folder is gone", func() { must(t, os.RemoveAll(nats)) }},
 		{"NATS' folder is of yesterday", func() { CopyFolder(t, yesterday, nats) }},
 		{"the stream is damaged", func() {
-			files, err := filepath.Glob(filepath.Join(nats, "jetstream", "*", "streams", "*", "msgs", "*.blk"))
+			files, err := glob.In(nats, "jetstream", "*", "streams", "*", "msgs", "*.blk")
 			if err != nil || len(files) == 0 {
 				t.Fatalf("no stream: %v", err)
 			}
@@ -96,7 +97,7 @@ func refusesToStart(t *testing.T, s *harness.Server, why string) {
 
 func olderCopies(t *testing.T, file string) []string {
 	t.Helper()
-	older, err := filepath.Glob(file + ".*")
+	older, err := glob.In(filepath.Dir(file), filepath.Base(file)+".*")
 	must(t, err)
 	for _, name := range older {
 		info, err := os.Stat(name)

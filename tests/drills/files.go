@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/internal/glob"
 )
 
 // CopyFolder replaces a folder by a copy of another folder. Sparse files, such as Badger's, stay
@@ -23,7 +24,7 @@ func CopyFolder(t testing.TB, from, to string) {
 func Glob(t testing.TB, dir string, patterns ...string) (paths []string) {
 	t.Helper()
 	for _, pattern := range patterns {
-		found, err := filepath.Glob(filepath.Join(dir, pattern))
+		found, err := glob.In(dir, pattern)
 		if err != nil || len(found) == 0 {
 			t.Fatalf("no %s in %s: %v", pattern, dir, err)
 		}
@@ -99,7 +100,7 @@ func largestTable(t testing.TB, folder string) (largest string, size int64) {
 // findTable returns the largest Badger table in a folder. The size is 0 if no table has been
 // written yet.
 func findTable(folder string) (largest string, size int64) {
-	tables, _ := filepath.Glob(filepath.Join(folder, "*.sst")) // the pattern is valid
+	tables, _ := glob.In(folder, "*.sst") // the pattern is valid
 	for _, path := range tables {
 		if info, err := os.Stat(path); err == nil && info.Size() > size {
 			largest, size = path, info.Size()

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -39,7 +40,7 @@ func TestFilesRemovedUnderAServer(t *testing.T) {
 	s.Restart()
 	for _, pattern := range []string{"meta/bodies/*.seg", "blocks/segments/*.seg", "meta/rows/*", "blocks/index/*"} {
 		f.some(pattern)
-		files, err := filepath.Glob(filepath.Join(s.Dir, pattern))
+		files, err := glob.In(s.Dir, pattern)
 		must(t, err)
 		for _, path := range files {
 			if filepath.Base(path) != "age" { // this file is recreated only after some seconds

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/consistency"
 	"hangar.example/hangar.git/tests/harness"
@@ -207,7 +208,7 @@ func (m *machines) settle(what, old string) {
 	var aside []string
 	poll(m.t, func() (err error) {
 		m.hold(what)
-		if aside, err = filepath.Glob(filepath.Join(m.member(old).Dir, "before-*")); len(aside) == 0 {
+		if aside, err = glob.In(m.member(old).Dir, "before-*"); len(aside) == 0 {
 			return errors.Join(fmt.Errorf("%s: %s has not begun anew", what, old), err)
 		}
 		answer, err := ask(m.t.Context(), m.member("admin-1").API+"/health")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/answers"
 )
@@ -17,7 +18,7 @@ import (
 // response matches S3's.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("testdata/answers/*.txt")
+	files, err := glob.In("testdata", "answers/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files: %v", len(files), err)
 	}

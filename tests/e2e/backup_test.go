@@ -20,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -159,7 +160,7 @@ func TestBackup(t *testing.T) {
 	// Kill the first backup while it copies. The next backup must resume the copy.
 	killed := harness.Run(t, []string{"HANGAR_ADMIN_ENDPOINT=" + old.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, harness.Bin(t, "hangar"), "backup", place, "--new")
 	for begun := false; !begun; time.Sleep(time.Millisecond) { // polls the backup process's files
-		blocks, err := filepath.Glob(filepath.Join(place, "blocks", "*", "*"))
+		blocks, err := glob.In(place, "blocks", "*", "*")
 		must(t, err)
 		select {
 		case <-killed.Done():
@@ -243,7 +244,7 @@ func loseMetadata(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Cl
 // damage corrupts a block in a backup, and checks that --verify detects the corruption and copies
 // the block again.
 func damage(t *testing.T, s *harness.Server, place string) {
-	blocks, err := filepath.Glob(filepath.Join(place, "blocks", "*", "*.zst"))
+	blocks, err := glob.In(place, "blocks", "*", "*.zst")
 	if err != nil || len(blocks) == 0 {
 		t.Fatalf("%d blocks, %v", len(blocks), err)
 	}

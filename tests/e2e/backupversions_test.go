@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -118,7 +119,7 @@ func TestRestoreIntoAnEncryptedStore(t *testing.T) {
 	flat.wantInventory(want, "after the loss of the blocks")
 	awaitSealed(t, s.Admin)
 	hangarOn(t, s, 0, "backup", sealed, "--new")
-	if blocks, err := filepath.Glob(filepath.Join(plain, "blocks", "*", "*")); err != nil || len(blocks) != 3 {
+	if blocks, err := glob.In(plain, "blocks", "*", "*"); err != nil || len(blocks) != 3 {
 		t.Errorf("the plaintext backup has the blocks %q, %v", blocks, err)
 	} else if i := slices.IndexFunc(blocks, func(name string) bool {
 		_, err := os.Stat(strings.Replace(name, plain, sealed, 1))

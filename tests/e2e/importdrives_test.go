@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -215,7 +215,7 @@ func states(ctx context.Context, t *testing.T, c *s3.Client, bucket string) stri
 // spoil flips one bit of the object "whole" on every drive. A second call undoes the corruption.
 func spoil(t *testing.T, dir, bucket string) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "disk*", bucket, "whole", "*", "part.1"))
+	files, err := glob.In(dir, "disk*", bucket, "whole", "*", "part.1")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no parts: %v", err)
 	}

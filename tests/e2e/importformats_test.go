@@ -15,13 +15,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
 // downgrade rewrites an object on four drives to MinIO's on-disk format from before June 2020.
 func (v *minioVolume) downgrade(object, content string) {
 	t := v.t
-	folders, err := filepath.Glob(v.dir + "/d*/" + object)
+	folders, err := glob.In(v.dir, "d*/"+object)
 	must(t, err)
 	var distribution []int
 	for _, folder := range folders {
@@ -32,7 +33,7 @@ func (v *minioVolume) downgrade(object, content string) {
 	}
 	type m = map[string]any
 	for i, folder := range folders {
-		parts, err := filepath.Glob(folder + "/*/part.1")
+		parts, err := glob.In(folder, "*/part.1")
 		must(t, err)
 		must(t, os.Rename(parts[0], folder+"/part.1"))
 		must(t, os.Remove(filepath.Dir(parts[0])))
@@ -59,7 +60,7 @@ func TestImportDriveFormats(t *testing.T) {
 	p := v.startMinIO()
 	v.admin("mb m/plain m/versioned")
 	p.Stop()
-	formats, err := filepath.Glob(v.dir + "/d*/.minio.sys/format.json")
+	formats, err := glob.In(v.dir, "d*/.minio.sys/format.json")
 	must(t, err)
 	for _, file := range formats { // MinIO reads xl.json only on drives with the old format.json
 		text, err := os.ReadFile(file)

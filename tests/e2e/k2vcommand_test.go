@@ -18,6 +18,7 @@ import (
 	"unicode/utf16"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -90,7 +91,7 @@ func TestK2VCommandSavesAndRestores(t *testing.T) {
 	if n := bytes.Count(saved, []byte("\n")); n != 3001 {
 		t.Fatalf("saved %d lines", n)
 	}
-	if left, err := filepath.Glob(file + ".*"); err != nil || left != nil {
+	if left, err := glob.In(filepath.Dir(file), filepath.Base(file)+".*"); err != nil || left != nil {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 

@@ -25,6 +25,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -201,7 +202,7 @@ func (v *minioVolume) status(path string) int {
 // object's shards. After the returned function is called, the reader continues with the other
 // shards.
 func (v *minioVolume) stall(object string) (resume func()) {
-	parts, err := filepath.Glob(filepath.Join(v.dir, "d1", object, "*", "part.1"))
+	parts, err := glob.In(v.dir, "d1", object, "*", "part.1")
 	if err != nil || len(parts) != 1 {
 		v.t.Fatalf("parts %q, %v", parts, err)
 	}
@@ -347,7 +348,7 @@ func TestTakeoverAndBack(t *testing.T) {
 	p = v.awaitLog(v.startHangar("HANGAR_MINIO_TAKEOVER=partial", "MINIO_NOTIFY_WEBHOOK_ENABLE_HOOK=off"), ready)
 	expect(p, "a c")
 	v.hangar(6, "At the takeover: notification of plain not taken over", "minio", "cleanup", "--yes", "--accept-missing")
-	aside, err := filepath.Glob(v.dir + "/d1/.hangar-2*/credentials.json")
+	aside, err := glob.In(v.dir, "d1/.hangar-2*/credentials.json")
 	if _, missing := os.Stat(v.dir + "/d1/plain/a/xl.meta"); errors.Join(err, missing) != nil || len(aside) != 1 {
 		t.Errorf("the earlier store: %q, %v; MinIO's files: %v", aside, err, missing)
 	}

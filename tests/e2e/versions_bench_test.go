@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -119,7 +119,7 @@ func (o *overwritten) listVersions(ctx context.Context) error {
 // processorTime returns the CPU time used so far by the live threads of a process.
 func processorTime(b *testing.B, pid int) (used time.Duration) {
 	b.Helper()
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
+	threads, err := glob.In("/proc", fmt.Sprintf("%d/task/*/schedstat", pid))
 	if err != nil || len(threads) == 0 {
 		b.Fatalf("no threads of process %d: %v", pid, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/runtime/child"
 )
 
@@ -103,7 +104,7 @@ func (c *Cluster) load() bool {
 
 // Logs is the end of every process's log.
 func (c *Cluster) Logs() string {
-	files, err := filepath.Glob(filepath.Join(c.Dir, "*.log"))
+	files, err := glob.In(c.Dir, "*.log")
 	if err != nil {
 		c.t.Fatal(err)
 	}

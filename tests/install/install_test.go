@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -49,7 +50,7 @@ func goOutside(t *testing.T) *outside {
 // forget removes this commit of Hangar from the module cache, where it would stay permanently.
 func (o *outside) forget(modules string) {
 	for _, pattern := range []string{"hangar.example/*@*-%s", "hangar.example/hangar.git/*@*-%s", "cache/download/hangar.example/hangar.git/@v/*-%s.*", "cache/download/hangar.example/hangar.git/client/@v/*-%s.*"} {
-		found, err := filepath.Glob(filepath.Join(modules, fmt.Sprintf(pattern, o.commit[:12])))
+		found, err := glob.In(modules, fmt.Sprintf(pattern, o.commit[:12]))
 		if err != nil {
 			o.t.Error(err)
 		}

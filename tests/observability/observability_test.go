@@ -121,7 +121,7 @@ func TestAlerts(t *testing.T) {
 func TestDashboards(t *testing.T) {
 	plugins.RegisterDefaultPlugins()
 	known := documented(t)
-	files, err := filepath.Glob(shipped + "dashboards/*.json")
+	files, err := filepath.Glob(shipped + "dashboards/*.json") //nolint:forbidigo // a constant, relative path
 	if err != nil || len(files) < 5 {
 		t.Fatalf("%d dashboards, %v", len(files), err)
 	}

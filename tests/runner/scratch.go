@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 
 	"hangar.example/hangar.git/shared/disk/freespace"
 )
@@ -12,16 +13,23 @@ import (
 // scratchBytes is the free space that a file system needs to hold the temporary files of the tests.
 const scratchBytes = 6 << 30
 
-// useScratch points TMPDIR at dir, which is meant to be a tmpfs: the tests then do not wait for
-// fsync. If dir is unsuitable, it says so and leaves TMPDIR unchanged. There is no subdirectory for
-// each run, because the value of TMPDIR is part of the key of Go's test cache.
+// scratchName is the temporary directory of the tests. Its space and brackets expose code that treats
+// a path as a pattern or as shell words. It is the same for each run, because the value of TMPDIR is
+// part of the key of Go's test cache.
+const scratchName = "hangar [%d]"
+
+// useScratch points TMPDIR at a directory in dir, which is meant to be a tmpfs: the tests then do not
+// wait for fsync. If dir is empty or unsuitable, the system's temporary directory takes its place.
 func useScratch(dir string, r *report) error {
 	if dir == "" {
-		return nil
+		dir = os.TempDir()
+	} else if err := checkScratch(dir); err != nil {
+		dir = os.TempDir()
+		r.printf("Temporary files stay in %s, which may be slower: %v\n", dir, err)
 	}
-	if err := checkScratch(dir); err != nil {
-		r.printf("Temporary files stay in %s, which may be slower: %v\n", os.TempDir(), err)
-		return nil
+	dir = filepath.Join(dir, fmt.Sprintf(scratchName, os.Getuid()))
+	if err := os.MkdirAll(dir, 0o755); err != nil { // some tests run servers as another user
+		return err
 	}
 	return os.Setenv("TMPDIR", dir)
 }

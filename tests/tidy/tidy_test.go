@@ -170,6 +170,10 @@ func TestLayers(t *testing.T) {
 // forbidden says why the package in dir may not import own, or "".
 func forbidden(dir, own string) string {
 	switch {
+	case strings.HasPrefix(dir, "internal/") && strings.HasPrefix(own, "services/"):
+		return "shared code knows no service"
+	case strings.HasPrefix(own, "internal/") && !strings.HasPrefix(dir, "client/"):
+		return ""
 	case strings.HasPrefix(dir, "shared/"):
 		if !strings.HasPrefix(own, "shared/") {
 			return "shared code knows no service"

@@ -4,11 +4,12 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/internal/glob"
 )
 
 // useCases are the packages with the application logic of the services. They must not depend on
@@ -50,7 +51,7 @@ func TestUseCasesKnowNoEdge(t *testing.T) {
 				t.Errorf("%s imports %s: use cases know nothing of HTTP and XML", file, imp)
 			}
 		}
-		files, _ := filepath.Glob(filepath.Join(root, p.dir, "*.go")) // the pattern is well-formed
+		files, _ := glob.In(root, p.dir, "*.go") // the pattern is well-formed
 		for _, file := range files {
 			if strings.HasPrefix(p.dir, "services/gateway") && !strings.HasSuffix(file, "_test.go") {
 				checkLiterals(t, file)

@@ -67,9 +67,13 @@ func (c *mcCall) transport() (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	files, _ := filepath.Glob(filepath.Join(c.configDir, "certs", "CAs", "*")) // a malformed pattern matches no files
+	dir := filepath.Join(c.configDir, "certs", "CAs")
+	files, err := os.ReadDir(dir)
+	if err != nil && !os.IsNotExist(err) && !os.IsPermission(err) { // the home directory may be another user's
+		return nil, err
+	}
 	for _, file := range files {
-		pem, err := os.ReadFile(file)
+		pem, err := os.ReadFile(filepath.Join(dir, file.Name()))
 		if err != nil {
 			return nil, err
 		}

@@ -9,11 +9,12 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/glob"
 )
 
 // childEnv names the variable that makes this test binary play a test that is
@@ -364,7 +365,7 @@ func playKilled() {
 // users counts the threads of the machine that are in a namespace.
 func users(t *testing.T, ns string) int {
 	t.Helper()
-	tasks, err := filepath.Glob("/proc/[0-9]*/task/*/ns/net")
+	tasks, err := glob.In("/proc", "[0-9]*/task/*/ns/net")
 	if err != nil {
 		t.Fatal(err)
 	}

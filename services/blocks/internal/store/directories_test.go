@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -264,7 +265,7 @@ func TestDrainUnderReadersAndWriters(t *testing.T) {
 	if d := w.directory(t, "a"); d.State != volume.Empty {
 		t.Errorf("%+v", d)
 	}
-	files, err := filepath.Glob(filepath.Join(w.root(), "a", "segments", "*"))
+	files, err := glob.In(w.root(), "a", "segments", "*")
 	if err != nil || len(files) > 0 {
 		t.Errorf("%d files are left, %v", len(files), err)
 	}

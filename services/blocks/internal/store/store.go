@@ -11,11 +11,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -224,7 +224,7 @@ func claim(idx kv.Store, segments string) error {
 	if err != nil || claimed {
 		return err
 	}
-	files, err := filepath.Glob(filepath.Join(segments, "*"))
+	files, err := glob.In(segments, "*")
 	if err != nil || len(files) > 0 {
 		return fault.New(fault.Corrupt, "%s holds blocks that the index knows nothing of: "+
 			"restore the index, or move the segments away to start as an empty node", segments)

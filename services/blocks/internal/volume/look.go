@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -74,6 +75,6 @@ func lookAt(path string) (Seen, error) {
 	if err != nil {
 		return Seen{}, err
 	}
-	files, err := filepath.Glob(filepath.Join(SegmentsOf(path), "*"))
+	files, err := glob.In(SegmentsOf(path), "*")
 	return Seen{Node: part.Node, Slot: Slot(part.Number), Segments: len(files) > 0}, fault.Wrap(fault.Denied, err, "read %s", path)
 }

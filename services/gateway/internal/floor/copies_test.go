@@ -6,10 +6,11 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"syscall"
 	"testing"
 	"testing/iotest"
+
+	"hangar.example/hangar.git/internal/glob"
 )
 
 // TestCopiesReachTheDisk checks that the benchmark baseline writes every replica. A baseline that
@@ -25,7 +26,7 @@ func TestCopiesReachTheDisk(t *testing.T) {
 		if err != nil || n != int64(size) {
 			t.Fatalf("%d bytes: took %d, %v", size, n, err)
 		}
-		files, err := filepath.Glob(filepath.Join(dir, "*"))
+		files, err := glob.In(dir, "*")
 		if err != nil || len(files) != 3 {
 			t.Fatalf("%d bytes: files %v, %v", size, files, err)
 		}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -87,7 +88,7 @@ func TestDamagedLogOfTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := p.end(t, r)
-	logs, err := filepath.Glob(filepath.Join(dir, "rows", "*.mem"))
+	logs, err := glob.In(dir, "rows", "*.mem")
 	if err != nil || len(logs) == 0 {
 		t.Fatal(logs, err)
 	}
@@ -408,7 +409,7 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 			if err := errors.Join(p.Log().Close(), p.base.Close()); err != nil {
 				t.Fatal(err)
 			}
-			files, err := filepath.Glob(filepath.Join(dir, "bodies", "*.seg"))
+			files, err := glob.In(dir, "bodies", "*.seg")
 			if err != nil || len(files) < 5 {
 				t.Fatal(files, err)
 			}

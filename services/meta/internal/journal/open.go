@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -113,7 +113,7 @@ func position(base kv.Store, key []byte) (p record.Position, found bool, err err
 // claimed refuses a log beside a base that has no rows yet: all bodies would
 // seem dead, and compaction would delete them.
 func claimed(base kv.Store, dir string) error {
-	files, err := filepath.Glob(filepath.Join(dir, "*"))
+	files, err := glob.In(dir, "*")
 	if err != nil || len(files) == 0 {
 		return fault.Wrap(fault.Invalid, err, "%s", dir)
 	}

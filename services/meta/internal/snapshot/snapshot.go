@@ -29,6 +29,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -203,7 +204,7 @@ func (m *Maker) prune() error {
 
 // clear removes what a crash left.
 func (m *Maker) clear() error {
-	left, err := filepath.Glob(filepath.Join(m.Dir, partial+"*"))
+	left, err := glob.In(m.Dir, partial+"*")
 	for _, path := range left {
 		err = errors.Join(err, os.RemoveAll(path))
 	}

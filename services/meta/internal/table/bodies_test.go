@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -286,7 +287,7 @@ func TestCrashBeforeCommit(t *testing.T) {
 // segments lists the files of bodies in dir, oldest first.
 func segments(t *testing.T, dir string) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "bodies", "*.seg"))
+	files, err := glob.In(dir, "bodies", "*.seg")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}

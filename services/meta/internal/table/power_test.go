@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"sync"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/journal/journaltest"
@@ -126,7 +126,7 @@ func losePower(t *testing.T, dir string, r *rand.Rand, round int64, acked map[st
 	if err := errors.Join(d.Lose(left, r), j.Log().Close(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if files, err := filepath.Glob(filepath.Join(left, journaltest.LogDir, "*")); err != nil || len(files) == 0 {
+	if files, err := glob.In(left, journaltest.LogDir, "*"); err != nil || len(files) == 0 {
 		t.Fatal("nothing is left", err)
 	}
 	return left, large.Counters().SegmentsRemoved.Load()

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/disk/kv/kvtest"
@@ -241,7 +242,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, at := range []float64{0, 0.4, 0.8} {
-		tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+		tables, err := glob.In(dir, "*.sst")
 		if err != nil || len(tables) == 0 {
 			t.Fatal(tables, err)
 		}

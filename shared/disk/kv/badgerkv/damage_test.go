@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -221,7 +222,7 @@ func TestDamageWhileOpen(t *testing.T) {
 	model := make(map[string]string)
 	s := openFlushed(t, dir, small, func(s *badgerkv.Store) { fill(t, s, rnd, model, 100) })
 	for range 3 {
-		tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+		tables, err := glob.In(dir, "*.sst")
 		if err != nil || len(tables) == 0 {
 			t.Fatal(tables, err)
 		}
@@ -281,7 +282,7 @@ func TestDamagedLogs(t *testing.T) {
 	if err := os.CopyFS(killed, os.DirFS(from)); err != nil {
 		t.Fatal(err)
 	}
-	logs, err := filepath.Glob(filepath.Join(killed, "*.mem"))
+	logs, err := glob.In(killed, "*.mem")
 	if err != nil || len(logs) == 0 {
 		t.Fatal(logs, err)
 	}
@@ -335,7 +336,7 @@ func TestRotIsNoticed(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+	tables, err := glob.In(dir, "*.sst")
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}
@@ -372,7 +373,7 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 	dir := t.TempDir()
 	model := make(map[string]string)
 	s := openFlushed(t, dir, small, func(s *badgerkv.Store) { fill(t, s, rnd, model, 40) })
-	tables, err := filepath.Glob(filepath.Join(dir, "*.sst"))
+	tables, err := glob.In(dir, "*.sst")
 	if err != nil || len(tables) == 0 {
 		t.Fatal(tables, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 
@@ -29,7 +30,7 @@ func TestRemovedFilesComeBack(t *testing.T) {
 			}
 			s = store(t, dir)
 			fill(t, s, 300, 600)
-			files, err := filepath.Glob(filepath.Join(dir, pattern))
+			files, err := glob.In(dir, pattern)
 			if err != nil || len(files) == 0 {
 				t.Fatal(files, err)
 			}

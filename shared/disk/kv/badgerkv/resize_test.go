@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 
@@ -48,7 +49,7 @@ func TestSmallerMemTablesAfterACrash(t *testing.T) {
 
 // cutZeros cuts the logs of memory tables behind their last entry.
 func cutZeros(t *testing.T, dir string) {
-	logs, err := filepath.Glob(filepath.Join(dir, "*"+memSuffix))
+	logs, err := glob.In(dir, "*"+memSuffix)
 	if err != nil || len(logs) == 0 {
 		t.Fatalf("logs %v, %v", logs, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -212,7 +213,7 @@ func (b base) Sync() error { return b.disk.do(b.disk.syncRows) }
 func (d *Disk) syncRows() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	paths, err := filepath.Glob(filepath.Join(d.dir, RowsDir, "*.mem"))
+	paths, err := glob.In(d.dir, RowsDir, "*.mem")
 	if err != nil {
 		return err
 	}

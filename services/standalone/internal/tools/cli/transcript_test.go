@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
@@ -101,7 +102,7 @@ func run(t *testing.T, args ...string) (out string, err error) {
 // "$ hangar", against a server each, and compares what follows them with what
 // they print.
 func TestTranscripts(t *testing.T) {
-	files, err := filepath.Glob("testdata/*.txt")
+	files, err := glob.In("testdata", "*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d transcripts: %v", len(files), err)
 	}

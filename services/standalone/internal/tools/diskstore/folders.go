@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/glob"
 	"hangar.example/hangar.git/services/standalone/internal/tools/miniodisks"
 )
 
@@ -67,7 +68,7 @@ func Open(folders []string, master string) (*Store, error) {
 			return nil, err
 		}
 		for _, dir := range dirs {
-			inside, err := filepath.Glob(filepath.Join(escaped.Replace(dir), "*", ".minio.sys", "format.json"))
+			inside, err := glob.In(dir, "*", ".minio.sys", "format.json")
 			if _, missing := os.Stat(filepath.Join(dir, ".minio.sys")); missing == nil || err != nil || len(inside) == 0 {
 				add(dir)
 				continue
@@ -83,6 +84,3 @@ func Open(folders []string, master string) (*Store, error) {
 	}
 	return New(disks)
 }
-
-// escaped escapes the characters that are special to filepath.Glob.
-var escaped = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
