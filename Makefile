@@ -12,6 +12,7 @@ VERSION  ?= $(shell deploy/packages/describe.sh)
 LDFLAGS  := -s -w -X main.version=$(VERSION)
 LINT     := $(TOOLS)/golangci-lint
 LINT_VERSION := v2.15.0
+GOVULNCHECK_VERSION := v1.10.0
 # One way to compile for binaries, tests and lint, so that each package is compiled
 # once. The race detector needs the other one.
 export CGO_ENABLED := 0
@@ -127,6 +128,9 @@ ROUNDS ?= 5
 COUNT  ?= 1
 LOAD   ?= 1
 SUITES ?= UNIT SYSTEM
+test-long: test-tools ## the long forms with fresh seeds, without Docker or further clients; SUITES=SYSTEM for one half
+	@HANGAR_LONG=1 $(TEST) $(foreach s,$(SUITES),$($(s))) $(FRESH) -timeout=4h
+
 stress: test-tools ## repeat tests in shuffled order under CPU load, and print failure rates; ROUNDS=20 COUNT=5 SUITES=UNIT LOAD=2 RUN=TestName
 	@$(QUICK) -rounds $(ROUNDS) -load $(LOAD) $(foreach s,$(SUITES),$($(s))) $(FRESH) -count=$(COUNT) -short -timeout=40m $(if $(RUN),'-run=$(RUN)')
 
@@ -159,7 +163,7 @@ consistency: runner build ## linearizability under faults (long form), then make
 # The commits of the releases after 0.1, which tests/upgrade itself names. Release 0.2 has no
 # event notifications. Add each new release to RELEASES.
 RELEASE_0_2 := 5c23a196f0a91b792b44027fff00d8fd11378abc
-RELEASES    := aa9e205f1dc763af9fa425a487de9960dd96565a
+RELEASES    := aa9e205f1dc763af9fa425a487de9960dd96565a 78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16
 upgrades: export HANGAR_TEST_REQUIRE_RELEASED := yes
 upgrades: export HANGAR_LONG := 1
 upgrades: runner build ## rolling upgrades under load from every release
@@ -241,7 +245,7 @@ packages-test: ## the Debian package in a Debian of its own: installed, used, up
 	@cd tests && HANGAR_LONG=1 $(GO) test -count=1 -v ./install
 
 ##@ Tools for tests
-clients: ## install the S3 clients and the browser that the tests use, where missing
+clients: ## fetch the missing clients of the tests into .tools
 	$(SAY) "Clients that the tests use"
 	@tests/clients.sh
 
@@ -280,6 +284,9 @@ lint: $(LINT) ## lint Go, Python, JavaScript and shell files that came after the
 $(LINT):
 	$(SAY) "Building golangci-lint $(LINT_VERSION) (once; a few minutes)"
 	@GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
+
+vulnerabilities: ## look for known vulnerabilities in the code that Hangar calls
+	@$(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./... ./client/...
 
 tidy: ## check go.mod files and the rules for imports
 	$(SAY) "Tidy"

@@ -1,70 +1,65 @@
 #!/usr/bin/env bash
-# Installs what the end-to-end tests use and this machine lacks, after it said what and
-# how much: S3 clients and a browser from Debian (elsewhere it says what to install);
-# into .tools Prometheus and proxies, where they start no service of their own; and the
-# libraries of the programs in tests/clients, with HANGAR_TEST_ALL_CLIENTS=yes of all.
+# Fetches the clients, proxies and libraries that the end-to-end tests use into .tools, unless they
+# are installed. It needs no privileges and changes nothing outside the checkout and the package
+# managers' caches. A test skips if its program could not be fetched. HANGAR_TEST_ALL_CLIENTS=yes
+# adds the large clients.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tools=$(dirname "$here")/.tools
+mkdir -p "$tools/bin"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 
-# has tells whether the tests will find a program. What version managers put into the
-# path may lead nowhere.
+# has reports whether the tests will find a program. The shim of a version manager does not count,
+# because it may point nowhere.
 has() {
 	local path
-	[ -x "/usr/bin/$1" ] || { path=$(type -P "$1") && [[ $path != */shims/* ]]; }
+	[ -x "/usr/bin/$1" ] || [ -x "$tools/bin/$1" ] || { path=$(type -P "$1") && [[ $path != */shims/* ]]; }
 }
 
-missing=()
-for pair in aws=awscli rclone=rclone restic=restic s3cmd=s3cmd duplicity=duplicity curl=curl; do
-	has "${pair%%=*}" || missing+=("${pair##*=}")
-done
-# Duplicity runs on the system's Python, whichever is first in the path.
-if ! /usr/bin/python3 -c 'import boto3' 2>/dev/null; then
-	missing+=(python3-boto3)
-fi
-if ! python3 -c 'import ensurepip' 2>/dev/null; then
-	missing+=(python3-venv)
-fi
-# Ubuntu has it as a snap only, which not every machine takes: the test that needs a
-# browser is skipped where there is none.
-if ! has chromium && ! grep -qs '^ID=ubuntu' /etc/os-release; then
-	missing+=(chromium)
-fi
-# Of these the program alone will do. Where one cannot be had its tests are skipped.
-alone=()
-for program in prometheus nginx caddy; do
-	[ -x "$tools/bin/$program" ] || type -P "$program" >/dev/null || alone+=("$program")
-done
+# private_apt lets apt-get download work with package lists of our own.
+private_apt() {
+	command -v apt-get >/dev/null || return 1
+	[ ! -d "$work/lists" ] || return 0
+	mkdir -p "$work/lists/partial" "$work/cache"
+	printf 'Dir::State::Lists "%s";\nDir::Cache "%s";\nAPT::Sandbox::User "%s";\n' "$work/lists" "$work/cache" "$(id -un)" >"$work/apt.conf"
+	export APT_CONFIG=$work/apt.conf
+	apt-get update -qq
+}
 
-root=()
-[ "$(id -u)" -eq 0 ] || root=(sudo)
-if ! command -v apt-get >/dev/null || ! command -v "${root[@]:-true}" >/dev/null; then
-	if [ ${#missing[@]} -gt 0 ]; then
-		echo "The tests use programs that are not installed. Please install: ${missing[*]}" >&2
-		exit 1
-	fi
-elif [ ${#missing[@]} -gt 0 ] || [ ${#alone[@]} -gt 0 ]; then
-	"${root[@]}" apt-get update -qq
-fi
+# from_apt unpacks the programs of a package, if the libraries that they need are installed.
+from_apt() {
+	private_apt && mkdir "$work/$1" && (cd "$work/$1" && apt-get download -qq "$1" && dpkg-deb -x ./*.deb .) || return 1
+	local programs
+	mapfile -t programs < <(find "$work/$1" -path '*/usr/*bin/*' -type f)
+	[[ $(ldd "${programs[@]}" 2>&1) != *'not found'* ]] && mv -t "$tools/bin" "${programs[@]}"
+}
 
-if [ ${#missing[@]} -gt 0 ]; then
-	echo "The tests use programs that are not installed. Installing from Debian: ${missing[*]}"
-	apt-get install --print-uris -qq --no-install-recommends "${missing[@]}" |
-		awk '{ bytes += $3 } END { printf "With what they need, %d packages: %d MB to fetch, some minutes.\n", NR, bytes / 1e6 }'
-	"${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
-fi
+from_pip() {
+	python3 -m venv "$tools/python/$1" >/dev/null &&
+		"$tools/python/$1/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: "$2" &&
+		ln -sf "../python/$1/bin/$1" "$tools/bin/$1"
+}
 
-for program in "${alone[@]}"; do
-	command -v apt-get >/dev/null || break
-	echo "Fetching $program into .tools, for the tests only"
-	work=$(mktemp -d)
-	if (cd "$work" && apt-get download -qq "$program" 2>/dev/null && dpkg-deb -x "$program"_*.deb .); then
-		mkdir -p "$tools/bin"
-		find "$work" -path '*/usr/*bin/*' -type f -exec mv -t "$tools/bin" {} +
-	fi
-	rm -rf "$work"
+# fetch METHOD PROGRAM [PACKAGE]
+fetch() {
+	has "$2" && return
+	echo "Fetching $2 into .tools"
+	"$@" || echo "The tests with $2 are skipped: it could not be fetched. Install it to run them."
+}
+
+fetch from_pip aws awscli==1.46.2
+fetch from_pip s3cmd s3cmd==2.4.0
+for program in rclone restic prometheus promtool nginx caddy; do
+	fetch from_apt "$program"
 done
-"$here/../deploy/compose/balancer.sh" "$tools/haproxy" || true # it says why
+for program in chromium curl duplicity; do
+	has "$program" || echo "The tests with $program are skipped: install it to run them."
+done
+if [ ! -x "$tools/haproxy/usr/sbin/haproxy" ]; then
+	{ { has haproxy || private_apt; } && "$here/../deploy/compose/balancer.sh" "$tools/haproxy"; } ||
+		echo "The tests with HAProxy are skipped: install it to run them."
+fi
 
 for install in "$here"/clients/*/install.sh; do
 	"$install" ${HANGAR_TEST_ALL_CLIENTS:+all}

@@ -5,18 +5,24 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      make:
+        description: Arguments for make, instead of the usual checks
+        type: string
+        required: true
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.ref }}-${{ inputs.make }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: ${{ inputs.make && 350 || 120 }}
     # The tests install their clients from Debian, and need root to create network
     # namespaces and mount file systems.
     container:
@@ -44,4 +50,15 @@ jobs:
       - name: Test
         run: |
           git config --global --add safe.directory '*'
-          .ci/run
+          .ci/run ${{ inputs.make }}
+
+      - name: Keep failing histories and fuzz inputs
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: evidence ${{ inputs.make }}
+          if-no-files-found: ignore
+          path: |
+            bin/evidence
+            services/**/testdata/fuzz
+            shared/**/testdata/fuzz

@@ -112,7 +112,6 @@ var regressions = []struct {
 // TestRegressions plays again what once found something.
 func TestRegressions(t *testing.T) {
 	t.Parallel()
-	harness.Long(t) // TestFaults is the short form
 	if os.Getenv("HANGAR_SEED") != "" {
 		t.Skip("one seed is asked for")
 	}

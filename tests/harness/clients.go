@@ -69,11 +69,7 @@ func Command(t testing.TB, env []string, name string, args ...string) string {
 // TryCommand is Command for calls that may fail; the error carries stderr.
 func TryCommand(t testing.TB, env []string, name string, args ...string) (string, error) {
 	t.Helper()
-	path, err := installed(name)
-	if err != nil {
-		t.Fatalf("%s is not installed: run `make clients`", name)
-	}
-	cmd := exec.Command(path, args...)
+	cmd := exec.Command(Program(t, name), args...)
 	cmd.Env = append(Environ(), env...)
 	var out, errs strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -81,6 +77,16 @@ func TryCommand(t testing.TB, env []string, name string, args ...string) (string
 		return out.String(), &CommandError{Err: err, Stderr: errs.String()}
 	}
 	return out.String(), nil
+}
+
+// Program returns the path of an installed program, and skips the test if there is none.
+func Program(t testing.TB, name string) string {
+	t.Helper()
+	path, err := installed(name)
+	if err != nil {
+		t.Skipf("%s is not installed: run `make clients`, or install it yourself", name)
+	}
+	return path
 }
 
 // installed prefers the distribution's clients to shims of version managers,

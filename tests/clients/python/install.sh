@@ -5,8 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")"
 tools=../../../.tools
 
-if ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then
-	echo "Most clients in Python are not tested: they need Python 3.11."
+if ! python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then
+	echo "Most clients in Python are not tested: they need Python 3.11 with venv."
 	exit 0
 fi
 lists=(quick minio powertools)

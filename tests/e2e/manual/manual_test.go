@@ -111,6 +111,12 @@ func TestManual(t *testing.T) {
 				t.Fatalf("the page has commands: add page:%s() to testdata/pages.sh", page)
 			}
 			t.Parallel()
+			words := strings.Fields(strings.Join(typed, " "))
+			for _, name := range programs {
+				if name == "aws" || name == "curl" || slices.Contains(words, name) { // the setup of pages uses these two
+					harness.Program(t, name)
+				}
+			}
 			if out, ok := read(t, "page:"+page, typed); !ok {
 				t.Errorf("a command failed:\n%s", out[max(0, len(out)-6000):])
 			}

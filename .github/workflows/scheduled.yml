@@ -1,0 +1,26 @@
+name: Long tests
+
+on:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    strategy:
+      fail-fast: false
+      matrix:
+        make:
+          - test-long SUITES=UNIT
+          - test-long SUITES=SYSTEM
+          - consistency-bites
+          - upgrades
+          - clients-test
+          - fuzz FUZZTIME=5m
+          - vulnerabilities
+    uses: ./.github/workflows/ci.yml
+    with:
+      make: ${{ matrix.make }}
