@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
@@ -28,6 +27,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/trail"
 	"hangar.example/hangar.git/services/gateway/internal/watch"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/cluster/adminapi"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -102,7 +102,7 @@ func (c *Config) useLocalCA() (notice string, err error) {
 // trustCommand returns the command that adds a CA to the trust store of an operating system. For
 // Linux, the result is the Debian command.
 func trustCommand(system, ca string) string {
-	ca = datadir.QuotePath(system, ca)
+	ca = shell.PathOn(system, ca)
 	switch system {
 	case "darwin":
 		return "sudo security add-trusted-cert -d -r trustRoot -k /Library/Keychains/System.keychain " + ca

@@ -229,8 +229,8 @@ func findOperator(name string) (op operator, read func(string, bool) (operand, e
 func (c *condition) holds(r *Request) bool {
 	values := r.values(c.key.name)
 	switch {
-	case len(values) == 1 && &values[0] == &Judged[0]:
-		return !c.deny
+	case isUnknown(values), r.Bound != Exact && c.hasUnknownVariable(r):
+		return r.Bound.assumesApplies(c.deny)
 	case c.null:
 		for i := range c.operands {
 			if c.operands[i].truth == (len(values) == 0) {

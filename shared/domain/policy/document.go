@@ -25,6 +25,8 @@ type Document struct {
 }
 
 type statement struct {
+	index      int // the position in the document's text, from 0
+	sid        string
 	deny       bool
 	principals principals
 	actions    actionSet
@@ -167,12 +169,12 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	if bucket != nil {
 		d.bucket = *bucket
 	}
-	for _, one := range asList(top["Statement"]) {
+	for i, one := range asList(top["Statement"]) {
 		s, err := parseStatement(one, bucket, variables, minio)
 		if err != nil {
 			return nil, err
 		}
-		if s.folder {
+		if s.index = i; s.folder {
 			hold, err := s.splitLegalHold()
 			if err != nil {
 				return nil, err
@@ -283,7 +285,7 @@ func parseStatement(text []byte, bucket *string, variables, minio bool) (*statem
 	default:
 		s.deny = effect == "Deny"
 	}
-	if sid := in["Sid"]; sid != nil && sid[0] != '"' {
+	if sid := in["Sid"]; sid != nil && (sid[0] != '"' || json.Unmarshal(sid, &s.sid) != nil) {
 		return nil, malformed("Invalid policy syntax.", "a Sid is text")
 	}
 	for _, step := range []func(map[string]json.RawMessage, *string, bool) error{s.parsePrincipals, s.parseActions, s.parseResources, s.parseConditions} {

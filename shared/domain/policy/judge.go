@@ -43,6 +43,11 @@ type Request struct {
 	Facts func(key string) []string
 	// Seen, if set, caches condition results across all actions of one client request.
 	Seen *Seen
+	// Bound, if set, makes the request stand for a set of requests.
+	Bound Bound
+	// KeyIsPrefix, together with Bound, makes Key stand for the objects below one of the prefixes
+	// from Document.Prefixes, except for the objects below a longer one.
+	KeyIsPrefix bool
 }
 
 // Judged is the value that Request.Facts returns for a condition key that was already evaluated for
@@ -86,12 +91,19 @@ func (r *Request) values(key string) []string {
 
 // Judge evaluates the policy d for a request. An unknown action is denied.
 func (d *Document) Judge(r *Request) Verdict {
+	verdict, _ := d.Explain(r, nil)
+	return verdict
+}
+
+// Explain is like Judge, and also returns the Deny statement that applies, if any. Unless allowing
+// is nil, the Allow statements that apply are appended to it.
+func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statement) {
 	if d.minio && strings.HasPrefix(r.Action, adminPrefix) {
-		return d.judgeAdmin(r)
+		return d.judgeAdmin(r), Statement{}
 	}
 	at, ok := actionIndex[strings.ToLower(r.Action)]
 	if !ok {
-		return Denied
+		return Denied, Statement{}
 	}
 	other := at
 	if d.minio && r.MinIOAction != "" {
@@ -101,15 +113,17 @@ func (d *Document) Judge(r *Request) Verdict {
 	verdict := Silent
 	for i := range d.statements {
 		s := &d.statements[i]
-		if verdict == Allowed && !s.deny || !s.actions.has(at) && !s.actions.has(other) || !s.applies(r, resources) {
+		if verdict == Allowed && !s.deny && allowing == nil || !s.actions.has(at) && !s.actions.has(other) || !s.applies(r, resources) {
 			continue
 		}
 		if s.deny {
-			return Denied
+			return Denied, Statement{d, s.index, s.sid}
 		}
-		verdict = Allowed
+		if verdict = Allowed; allowing != nil {
+			*allowing = append(*allowing, Statement{d, s.index, s.sid})
+		}
 	}
-	return verdict
+	return verdict, Statement{}
 }
 
 // resources returns all resource names of the request's bucket or object.
@@ -120,7 +134,7 @@ func (d *Document) resources(r *Request) []matchText {
 	}
 	names := make([]matchText, max(1, len(buckets)))
 	for i, bucket := range buckets {
-		if names[i].text = bucket; r.Key != "" {
+		if names[i].text = bucket; r.Key != "" || r.KeyIsPrefix {
 			names[i].text += "/" + r.Key
 		}
 	}
@@ -129,7 +143,7 @@ func (d *Document) resources(r *Request) []matchText {
 			names[i].byID = r.isID(bucket)
 		}
 	}
-	if d.minio && r.Key == "" {
+	if d.minio && r.Key == "" && !r.KeyIsPrefix {
 		for _, name := range names {
 			names = append(names, matchText{text: name.text + "/", byID: name.byID})
 		}
@@ -163,7 +177,7 @@ func (s *statement) covers(r *Request, resources []matchText) bool {
 			if resources[j].byID && s.deny == s.exceptResources && !r.isID(s.resources[i].start()) {
 				continue
 			}
-			fits, filled := s.resources[i].matches(&resources[j], r)
+			fits, filled := s.matchesResource(&s.resources[i], &resources[j], r)
 			if fits {
 				return !s.exceptResources
 			}

@@ -13,9 +13,9 @@ const (
 func (d *Document) Public() bool { return slices.ContainsFunc(d.statements, statement.public) }
 
 // WithoutPublic returns the policy d without the statements that grant public access. The result
-// may be used only to call Judge.
+// may be used only to call Judge and Explain.
 func (d *Document) WithoutPublic() *Document {
-	return &Document{bucket: d.bucket, statements: slices.DeleteFunc(slices.Clone(d.statements), statement.public)}
+	return &Document{bucket: d.bucket, text: d.text, statements: slices.DeleteFunc(slices.Clone(d.statements), statement.public)}
 }
 
 func (s statement) public() bool {

@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"slices"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 // route is one operation of the API.

@@ -1,10 +1,10 @@
 package s3
 
 import (
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 // accessRequest builds the authorization request for the operation, including the additional policy

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 

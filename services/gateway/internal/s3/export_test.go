@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 // SetKeepAlive makes slow operations send their response header after the duration d, and then a

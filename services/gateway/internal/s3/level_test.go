@@ -3,8 +3,8 @@ package s3
 import (
 	"testing"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"

@@ -3,8 +3,8 @@ package s3
 import (
 	"strings"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 // deniedByObjectACL makes the deferred authorization decision for a request that only the object's

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 

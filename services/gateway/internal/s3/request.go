@@ -7,10 +7,10 @@ import (
 	"strings"
 	"unicode"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 // request is a parsed and routed request that has not been authenticated. A request is not safe for

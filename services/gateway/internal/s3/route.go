@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 

@@ -3,7 +3,7 @@ package s3
 import (
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/access"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 // hdrSourceTime carries the modification time of the original when an object is copied between

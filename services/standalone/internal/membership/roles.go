@@ -3,10 +3,9 @@ package membership
 import (
 	"context"
 	"fmt"
-	"runtime"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -49,7 +48,7 @@ func (m *Member) Welcome() string {
 	if !m.justJoined {
 		return ""
 	}
-	hangar := "hangar --data " + datadir.QuotePath(runtime.GOOS, m.o.Dir)
+	hangar := "hangar --data " + shell.Path(m.o.Dir)
 	next := joinedIn + m.o.Zone
 	if !m.Runs(machines.Meta) && !m.Runs(machines.Blocks) {
 		return next + gatewayOnly

@@ -1,0 +1,45 @@
+package policy
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// Statement refers to a statement of a policy. The zero value refers to none.
+type Statement struct {
+	document *Document
+	index    int
+	sid      string
+}
+
+// String names the statement by its Sid, or else by its position.
+func (s Statement) String() string {
+	if s.sid != "" {
+		return fmt.Sprintf("statement %.100q", s.sid)
+	}
+	return fmt.Sprintf("statement %d", s.index+1)
+}
+
+// JSON returns the text of the statement.
+func (s Statement) JSON() json.RawMessage {
+	if s.document == nil {
+		return nil
+	}
+	return s.document.statementTexts()[s.index]
+}
+
+// In finds the same statement in another policy.
+func (s Statement) In(d *Document) (Statement, bool) {
+	text := string(s.JSON())
+	i := slices.IndexFunc(d.statementTexts(), func(other json.RawMessage) bool { return equalJSON(text, other) })
+	return Statement{d, i, s.sid}, i >= 0
+}
+
+func (d *Document) statementTexts() []json.RawMessage {
+	var top struct{ Statement json.RawMessage }
+	if err := json.Unmarshal([]byte(d.text), &top); err != nil {
+		panic(err) // the text was parsed before
+	}
+	return asList(top.Statement)
+}
