@@ -16,6 +16,11 @@ func Quote(text string) string {
 	if isPlain(text, safePunctuation) {
 		return text
 	}
+	return AlwaysQuote(text)
+}
+
+// AlwaysQuote is like Quote, but also quotes text without special characters.
+func AlwaysQuote(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	own "hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
@@ -160,7 +161,7 @@ func (c *Config) linkDataDir(link string) {
 		err = os.Symlink(dir, link)
 	}
 	if err != nil {
-		c.Notices = append(c.Notices, fmt.Sprintf("Commands need --data %s: HANGAR_DATA_LINK: %v", c.Dir, err))
+		c.Notices = append(c.Notices, fmt.Sprintf("Commands need --data %s: HANGAR_DATA_LINK: %v", shell.Path(c.Dir), err))
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
@@ -440,15 +441,15 @@ func (s *server) announce(a datadir.Access, first bool, notices ...string) {
 	}
 	fmt.Fprint(w, "Try:\n\n")
 	if secret == a.SecretKey {
-		fmt.Fprintf(w, "  export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=%s\n", a.AccessKey, a.SecretKey, a.Region)
+		fmt.Fprintf(w, "  export AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=%s\n", shell.Quote(a.AccessKey), shell.Quote(a.SecretKey), shell.Quote(a.Region))
 	}
 	if a.CA != "" {
-		fmt.Fprintf(w, "  export AWS_CA_BUNDLE=%s\n", filepath.Join(s.c.Dir, a.CA))
+		fmt.Fprintf(w, "  export AWS_CA_BUNDLE=%s\n", shell.Path(filepath.Join(s.c.Dir, a.CA)))
 	}
 	if a.Bucket == "" {
-		fmt.Fprintf(w, "  aws --endpoint-url %s s3 mb s3://%s\n", a.S3Endpoint, bucket)
+		fmt.Fprintf(w, "  aws --endpoint-url %s s3 mb s3://%s\n", shell.Quote(a.S3Endpoint), bucket)
 	}
-	fmt.Fprintf(w, "  aws --endpoint-url %s s3 cp README.md s3://%s/\n\nCtrl-C stops it.\n", a.S3Endpoint, bucket)
+	fmt.Fprintf(w, "  aws --endpoint-url %s s3 cp README.md s3://%s/\n\nCtrl-C stops it.\n", shell.Quote(a.S3Endpoint), bucket)
 }
 
 // consoleLink is where people manage the server. On a terminal it signs in, once; a log

@@ -15,7 +15,7 @@ import (
 // useCases are the packages with the application logic of the services. They must not depend on
 // HTTP or XML.
 var useCases = []string{
-	"services/gateway/internal/objects", "services/gateway/internal/items", "services/gateway/internal/access",
+	"services/gateway/internal/objects", "services/gateway/internal/items", "services/internal/access",
 	"services/gateway/internal/quota", "services/gateway/internal/changes", "services/gateway/internal/watch",
 	"services/gateway/internal/seal", "services/gateway/internal/clientkey", "services/gateway/internal/blockstream",
 	"services/admin/internal/ops", "services/admin/internal/coordinator", "services/admin/internal/history",

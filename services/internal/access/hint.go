@@ -1,6 +1,7 @@
 package access
 
 import (
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -27,5 +28,5 @@ func (a *Admission) withGrantHint(v Directory, ask *Ask, err error) error {
 		return err
 	}
 	return fault.New(fault.Denied, "Access Denied: the key has no permission on this bucket. An administrator can grant it with: hangar bucket allow %s %s %s",
-		ask.Bucket, k.ID, permissionFlags[ask.Need])
+		shell.Quote(ask.Bucket), shell.Quote(k.ID), permissionFlags[ask.Need])
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -18,7 +19,7 @@ func (s *Store) RenewKey(ctx context.Context, id string, now time.Time, keep tim
 		former := k.FormerAt(now)
 		if keep > 0 && former != nil {
 			return fault.New(fault.Conflict, "the key has an old secret already, which is valid until %s: end that secret first (hangar key renew %s --finish), or both of them (--keep 0)",
-				former.Until.Format(time.RFC3339), id)
+				former.Until.Format(time.RFC3339), shell.Quote(id))
 		}
 		if k.Former = nil; keep > 0 {
 			k.Former = &catalog.FormerSecret{Secret: k.Secret, Until: now.Add(keep).UTC().Truncate(time.Second)}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -62,7 +63,7 @@ func Emptied(folder, path string) error {
 	if _, err := os.Stat(record); err != nil {
 		return nil //nolint:nilerr // there is no record, as at the first start
 	}
-	return fault.New(fault.Precondition, "there was a store in %s, and now the folder is empty: is its disk not mounted? If this was one of several machines and was wiped, follow hangar status on another one. To begin a new store there, type: rm %s", folder, record)
+	return fault.New(fault.Precondition, "there was a store in %s, and now the folder is empty: is its disk not mounted? If this was one of several machines and was wiped, follow hangar status on another one. To begin a new store there, type: rm %s", folder, shell.Path(record))
 }
 
 // mountInfo describes the file system that a path is on.

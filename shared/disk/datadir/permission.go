@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
@@ -43,7 +44,7 @@ func Explain(dir string, err error) error {
 		return err
 	}
 	return fmt.Errorf("%s belongs to %s, and this runs as %s, who may not use it: was Hangar started by hand as %s? As root, type: chown -R %s %s",
-		file, owner, userName(os.Geteuid()), owner, ownership(os.Geteuid(), os.Getegid()), dir)
+		file, owner, userName(os.Geteuid()), owner, ownership(os.Geteuid(), os.Getegid()), shell.Path(dir))
 }
 
 // Lends returns a warning if this process runs as root and dir belongs to another user. The warning
@@ -58,7 +59,7 @@ func Lends(dir string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s belongs to %s, but new files will belong to root. After this process has exited, type: chown -R %s %s",
-		dir, userName(uid), ownership(uid, gid), dir)
+		dir, userName(uid), ownership(uid, gid), shell.Path(dir))
 }
 
 // userName returns a user's name, or the numeric id if the user has no name.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -117,7 +118,7 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 	case len(names) == 0 && !joined:
 		return nil
 	case k.Policy != nil && !joined:
-		return fault.New(fault.Conflict, "the access key %s has a policy that was set with hangar key policy: remove that policy first (hangar key policy %s --remove)", k.ID, k.ID)
+		return fault.New(fault.Conflict, "the access key %s has a policy that was set with hangar key policy: remove that policy first (hangar key policy %s --remove)", k.ID, shell.Quote(k.ID))
 	}
 	var all [][]byte
 	for _, name := range names {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -147,7 +148,7 @@ func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err err
 
 // KeyDeleted tells an operator of a key that is not made again.
 func KeyDeleted(id string) string {
-	return fmt.Sprintf("Access key %s was deleted and stays so. To have it again: hangar key import %s SECRET", id, id)
+	return fmt.Sprintf("Access key %s was deleted and stays so. To have it again: hangar key import %s SECRET", id, shell.Quote(id))
 }
 
 // call does one operation of the Admin API.

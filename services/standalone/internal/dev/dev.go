@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
@@ -328,5 +329,5 @@ func announce(w io.Writer, dir string, c *Cluster, console, refusal string) {
 	fmt.Fprintf(w, "  Admin API     %s\n  Console       %s\n  Region        %s\n  Access key    %s\n  Secret key    %s\n  Admin token   %s\n  Processes     %s\n\n",
 		c.Admin, console, c.Region, c.AccessKey, c.SecretKey, c.AdminToken, filepath.Join(dir, datadir.ClusterFile))
 	fmt.Fprintf(w, "  AWS_ACCESS_KEY_ID=%s AWS_SECRET_ACCESS_KEY=%s AWS_DEFAULT_REGION=%s \\\n    aws --endpoint-url %s s3 mb s3://first-bucket\n\nCtrl-C stops it.\n",
-		c.AccessKey, c.SecretKey, c.Region, c.S3[0])
+		shell.Quote(c.AccessKey), shell.Quote(c.SecretKey), shell.Quote(c.Region), shell.Quote(c.S3[0]))
 }

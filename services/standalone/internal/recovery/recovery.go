@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -108,7 +109,7 @@ func (p Place) check(ctx context.Context, conn *rpc.Conn, do func(*control.Store
 	why, err = do(store, newest)
 	if fault.Is(err, fault.Invalid) {
 		return nil, nil, fmt.Errorf("%s: to go on with the one of which %s is a copy, run `hangar --data %s control restore %s --force`; to keep what NATS holds, remove that copy",
-			control.Reason(err), newest.File, p.Dir, newest.File)
+			control.Reason(err), newest.File, shell.Path(p.Dir), shell.Path(newest.File))
 	}
 	return newest, why, err
 }
@@ -147,7 +148,7 @@ func (p Place) checkWithoutCopy(ctx context.Context, store *control.Store, readE
 			break
 		}
 	}
-	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/operations/recovery.md; to begin anew choose an empty directory", problem, p.Dir, file)
+	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/operations/recovery.md; to begin anew choose an empty directory", problem, shell.Path(p.Dir), shell.Path(file))
 }
 
 func exists(path ...string) bool {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/kubesecrets"
@@ -119,9 +120,9 @@ print how to connect. An existing layout is not changed.`,
 			if len(made.Idle) > 0 {
 				fmt.Fprint(cmd.OutOrStdout(), "Some nodes have no role and store nothing. To give them one:\n\n")
 				for _, n := range made.Idle {
-					fmt.Fprintf(cmd.OutOrStdout(), "  bin/hangar --data %s layout assign %s --capacity 1TiB\n", c.Dir(), command.ShortID(n))
+					fmt.Fprintf(cmd.OutOrStdout(), "  bin/hangar --data %s layout assign %s --capacity 1TiB\n", shell.Path(c.Dir()), command.ShortID(n))
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "  bin/hangar --data %s layout apply --wait\n\n", c.Dir())
+				fmt.Fprintf(cmd.OutOrStdout(), "  bin/hangar --data %s layout apply --wait\n\n", shell.Path(c.Dir()))
 			}
 			return nil
 		},
@@ -157,10 +158,10 @@ func serves(ctx context.Context, client *http.Client, endpoint string) error {
 // write into somebody's log.
 func greet(cmd *cobra.Command, dir string, a datadir.Access, made bool, console string) {
 	ca, file := filepath.Join(dir, a.CA), filepath.Join(dir, datadir.AccessFile)
-	shell := "'" + a.SecretKey + "'"
+	secretWord := shell.AlwaysQuote(a.SecretKey)
 	if !made {
 		a.SecretKey = "(in " + file + ")"
-		shell = fmt.Sprintf(`"$(sed -n 's/.*"secretKey": "\(.*\)".*/\1/p' %s)"`, file)
+		secretWord = fmt.Sprintf(`"$(sed -n 's/.*"secretKey": "\(.*\)".*/\1/p' %s)"`, shell.Path(file))
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), `
 The cluster is ready.
@@ -182,5 +183,5 @@ Try:
   bin/hangar --data %s console      # prints a link that signs in at the web console
 
 `, a.S3Endpoint, a.Region, a.AccessKey, a.SecretKey, a.AdminEndpoint, file, console, ca,
-		a.AccessKey, shell, a.Region, ca, a.S3Endpoint, a.S3Endpoint, dir, dir)
+		shell.Quote(a.AccessKey), secretWord, shell.Quote(a.Region), shell.Path(ca), shell.Quote(a.S3Endpoint), shell.Quote(a.S3Endpoint), shell.Path(dir), shell.Path(dir))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 )
@@ -126,7 +127,7 @@ func (a *app) explain(c *k2v.Client, err error) error {
 	case errors.Is(err, k2v.ErrDenied) && strings.Contains(e.Message, "hangar bucket allow"):
 		text = e.Message // the gateway has named the command
 	case errors.Is(err, k2v.ErrDenied):
-		text = fmt.Sprintf("the key %s may not do this: %s: see hangar bucket info %s, and hangar bucket allow", a.access.keyID, strings.TrimSuffix(e.Message, "."), c.Bucket())
+		text = fmt.Sprintf("the key %s may not do this: %s: see hangar bucket info %s, and hangar bucket allow", a.access.keyID, strings.TrimSuffix(e.Message, "."), shell.Quote(c.Bucket()))
 	case errors.Is(err, k2v.ErrUnavailable):
 		text = fmt.Sprintf("cannot reach K2V at %s: %s", a.access.endpoint, e)
 	default:

@@ -7,10 +7,10 @@ import (
 	"io"
 	"net/url"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
@@ -66,7 +66,7 @@ func printEnv(w io.Writer, all [][2]string) error {
 		if v[1] == "" {
 			continue
 		}
-		if _, err := fmt.Fprintf(w, "export %s='%s'\n", v[0], strings.ReplaceAll(v[1], "'", `'\''`)); err != nil {
+		if _, err := fmt.Fprintf(w, "export %s=%s\n", v[0], shell.AlwaysQuote(v[1])); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -142,7 +143,7 @@ func printRefusals(p *terminal.Page, s *adminv2.ReplicationStatus) {
 	}
 	if s.Ahead > 0 {
 		p.Line(terminal.Warn("The target is ahead"), ": it has newer data than this bucket, and keeps it. To copy that data back, run")
-		p.Line("  hangar replicate fetch ", sourceOf(&s.Target), " ", s.Target.Name)
+		p.Line("  hangar replicate fetch ", shell.Quote(sourceOf(&s.Target)), " ", shell.Quote(s.Target.Name))
 	}
 }
 
