@@ -19,7 +19,7 @@ const firstApplyRetry, longestApplyRetry = time.Second, 5 * time.Minute
 
 // run applies the file and prints the changes.
 func (c *ApplyConfig) run(ctx context.Context, api *adminclient.Client, out io.Writer, scope apply.Scope) (apply.Result, error) {
-	result, err := apply.Run(ctx, api, c.loaded, apply.Options{Prune: c.Prune, Scope: scope})
+	result, err := apply.Run(ctx, api, c.loaded, apply.Options{Prune: c.Prune, SkipMissing: true, Scope: scope})
 	for _, change := range result.Changes {
 		fmt.Fprintln(out, terminal.Clean(change.String()))
 	}

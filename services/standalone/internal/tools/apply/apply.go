@@ -25,10 +25,12 @@ import (
 type Options struct {
 	// DryRun reports the changes without making them.
 	DryRun bool
-	// Prune removes the buckets, keys and settings that a file of the same name created, and that the
-	// file no longer declares.
+	// Prune removes the buckets, keys and settings that the file owns and no longer declares.
 	Prune bool
-	Scope Scope
+	// SkipMissing reports references to keys and buckets that do not exist as failures, and applies
+	// the rest. A server sets it, because deleting a key must not prevent the next start.
+	SkipMissing bool
+	Scope       Scope
 }
 
 // Scope selects steps by whether they depend on other stores.
@@ -107,6 +109,7 @@ type run struct {
 	file    *applyfile.File
 	options Options
 	result  Result
+	owner   string // identifies the file in the store
 
 	repeats  map[string]int            // successful runs, by step.id
 	failed   map[string]bool           // optional steps, by step.id
@@ -173,8 +176,7 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 	return false, nil
 }
 
-// errSkipped is returned by a step that turned out to be unnecessary or impossible. The next plan
-// omits the step.
+// errSkipped means that a step or a reference turned out to be unnecessary or impossible, and is left out.
 var errSkipped = errors.New("skipped")
 
 func (r *run) execute(ctx context.Context, s step) error {

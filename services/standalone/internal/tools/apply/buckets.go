@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -19,6 +20,8 @@ import (
 const bucketPart = "bucket"
 
 func aliasPart(name string) string { return "alias " + name }
+
+func permissionsPart(keyID string) string { return "permissions of " + keyID }
 
 // bucketPlan plans the changes of one bucket.
 type bucketPlan struct {
@@ -76,6 +79,8 @@ func (p *planner) planBucket(name string, want *applyfile.Bucket, stored *adminv
 	}
 	if stored == nil {
 		b.create(name)
+	} else {
+		b.adopt(bucketPart)
 	}
 	b.planAliases(append([]string{name}, want.Aliases...))
 	return b.planParts()
@@ -102,7 +107,7 @@ func (b *bucketPlan) create(name string) {
 			err = a.Decode(&made)
 		}
 		if err == nil {
-			_, err = b.post(ctx, "MarkApplied", nil, adminv2.AppliedChange{BucketID: string(made.ID), File: b.file.Name, Add: []string{bucketPart, aliasPart(name)}})
+			_, err = b.post(ctx, "MarkApplied", nil, adminv2.AppliedChange{BucketID: string(made.ID), File: b.owner, Add: []string{bucketPart, aliasPart(name)}})
 		}
 		return err
 	}, Change{Action: Add, Resource: b.label})
@@ -134,7 +139,9 @@ func (b *bucketPlan) planLocalAliases() error {
 	for _, id := range allKeys(b.have.LocalAliases, b.want.LocalAliases) {
 		want := b.want.LocalAliases[id]
 		if len(want) > 0 {
-			if err := b.checkLocalAliases(id, want); err != nil {
+			if err := b.checkLocalAliases(id, want); errors.Is(err, errSkipped) {
+				continue
+			} else if err != nil {
 				return err
 			}
 		}
@@ -174,7 +181,9 @@ func (b *bucketPlan) planPermissions() error {
 		list, declared := b.want.Permissions[id]
 		if declared {
 			at := b.path.With("permissions", id)
-			if err := b.useKey(id, at); err != nil {
+			if err := b.useKey(id, at); errors.Is(err, errSkipped) {
+				continue
+			} else if err != nil {
 				return err
 			}
 			if k := b.store.keys[id]; k != nil && (k.Owner || k.Info.Parent != "") {
@@ -182,7 +191,7 @@ func (b *bucketPlan) planPermissions() error {
 			}
 		}
 		have, want := applyfile.Flags(b.have.Permissions[id]), applyfile.Flags(list)
-		c, differs := b.diff("permissions of "+id, permissionsText(have), permissionsText(want), declared)
+		c, differs := b.diff(permissionsPart(id), permissionsText(have), permissionsText(want), declared)
 		if !differs {
 			continue
 		}
@@ -217,9 +226,10 @@ func (p *planner) pruneBuckets(ctx context.Context) error {
 
 func (b *bucketPlan) prune(ctx context.Context) error {
 	switch {
-	case !b.created(bucketPart):
+	case !b.owns(bucketPart):
+		b.noticeSharedOwner(bucketPart)
 		names := b.stored.Info.GlobalAliases
-		if !slices.ContainsFunc(names, func(name string) bool { return !b.created(aliasPart(name)) }) {
+		if !slices.ContainsFunc(names, func(name string) bool { return !b.owns(aliasPart(name)) }) {
 			b.planAliases(names) // a bucket must keep at least one name
 		} else {
 			b.planAliases(nil)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -34,6 +35,7 @@ func (p *planner) planKey(id string, want *applyfile.Key) error {
 		return err
 	}
 	if exists {
+		r.adopt(keyPart)
 		r.planSecret(k, want.Secret.Value())
 	} else {
 		r.createKey(id, want.Secret.Value())
@@ -64,7 +66,7 @@ func (r *resource) createKey(id, secret string) {
 	if secret == "" {
 		secret, c.To = catalog.NewSecret(), "with a random secret; see hangar key info "+id+" --show-secret"
 	}
-	mark := adminv2.AppliedChange{AccessKeyID: id, File: r.file.Name, Add: []string{keyPart}}
+	mark := adminv2.AppliedChange{AccessKeyID: id, File: r.owner, Add: []string{keyPart}}
 	r.add(phaseCreate, func(ctx context.Context) error {
 		_, err := r.post(ctx, "SetKeySecret", nil, adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret, Create: true})
 		if hasCode(err, "KeyAlreadyExists") {
@@ -151,11 +153,13 @@ func (r *resource) planAttributes(k *adminv2.ApplyKey, want *applyfile.Key) erro
 	}
 	var bucket adminv2.BucketID
 	if want.Folder != nil {
-		if bucket, err = r.useBucket(folder.Bucket, r.path.With("folder", "bucket")); err != nil {
+		if bucket, err = r.useBucket(folder.Bucket, r.path.With("folder", "bucket")); err != nil && !errors.Is(err, errSkipped) {
 			return err
 		}
 	}
 	switch {
+	case errors.Is(err, errSkipped): // the folder's bucket is gone
+		r.live["policy"] = true
 	case !differs("policy", policyText(have), policyText(want), want.Policy != nil || want.Folder != nil):
 	case want.Folder != nil:
 		update.Folder = &adminv2.KeyFolder{BucketID: string(bucket), Prefix: folder.Prefix, Read: folder.Read, Write: folder.Write}
@@ -178,7 +182,10 @@ func (p *planner) pruneKeys() error {
 			continue
 		}
 		switch r := p.keyResource(k); {
-		case !r.created(keyPart):
+		case !r.owns(keyPart):
+			if r.noticeSharedOwner(keyPart); r.owns(adoptedPrefix+keyPart) && !p.usedKeys[id] {
+				p.notice("%s is no longer in the file, and still works, because the file did not create it: revoke it with hangar key delete", r.label)
+			}
 			if err := r.planAttributes(k, &applyfile.Key{}); err != nil {
 				return err
 			}

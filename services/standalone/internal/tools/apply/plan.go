@@ -64,6 +64,11 @@ func (r *run) plan(ctx context.Context) (*planner, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.owner == "" {
+		if r.owner, err = identify(r.file, s); err != nil {
+			return nil, err
+		}
+	}
 	p := &planner{
 		run: r, store: s, declared: map[adminv2.BucketID]string{}, named: map[string]*adminv2.ApplyBucket{},
 		usedKeys: map[string]bool{}, usedBuckets: map[adminv2.BucketID]bool{},
@@ -120,18 +125,8 @@ type resource struct {
 }
 
 func (p *planner) resource(label string, path applyfile.Path, applied map[string]string, mark adminv2.AppliedChange) *resource {
-	mark.File = p.file.Name
+	mark.File = p.owner
 	return &resource{planner: p, label: label, path: path, applied: applied, mark: mark, live: map[string]bool{}}
-}
-
-// created reports whether the file has created the given item, such as a setting or a permission.
-func (r *resource) created(part string) bool { return r.applied[part] == r.file.Name }
-
-// record records that the file creates the given item, such as a setting or a permission.
-func (r *resource) record(part string) {
-	if r.live[part] = true; !r.created(part) {
-		r.mark.Add = append(r.mark.Add, part)
-	}
 }
 
 // diff compares the stored and the declared canonical value of an item, such as a setting. An unset
@@ -139,8 +134,11 @@ func (r *resource) record(part string) {
 func (r *resource) diff(part, have, want string, declared bool) (c Change, differs bool) {
 	r.live[part] = have != ""
 	c = Change{Action: Update, Resource: r.label, Field: part, From: have, To: want}
+	if have != "" && want != "" {
+		r.adopt(part)
+	}
 	switch {
-	case have == want, !declared && !r.created(part):
+	case have == want, !declared && !r.mayPrune(part, have):
 		return c, false
 	case !declared && !r.options.Prune:
 		r.notice("%s: %s is no longer in the file: --prune removes it", r.label, part)
@@ -162,20 +160,6 @@ func (r *resource) add(at phase, do func(context.Context) error, changes ...Chan
 	r.steps = append(r.steps, step{at, subject, changes, do})
 }
 
-// finish updates the record of the items that the file has created. Deleted items are dropped from
-// the record, so that an item that is later created by hand is not pruned.
-func (r *resource) finish() {
-	for part := range applyfile.Sorted(r.applied) {
-		if r.created(part) && !r.live[part] {
-			r.mark.Remove = append(r.mark.Remove, part)
-		}
-	}
-	if len(r.mark.Add)+len(r.mark.Remove) > 0 {
-		subject := fmt.Sprint(r.label, ": record ", r.mark.Add, r.mark.Remove)
-		r.steps = append(r.steps, step{phaseMark, subject, nil, r.call("MarkApplied", nil, r.mark)})
-	}
-}
-
 func (p *planner) notice(format string, args ...any) {
 	p.notices = append(p.notices, fmt.Sprintf(format, args...))
 }
@@ -188,7 +172,7 @@ func (p *planner) useKey(id string, at applyfile.Path) error {
 	case p.store.keysByName[id] != "":
 		return p.file.Errorf(at, "%s is the name of a key: write its id, %s", id, p.store.keysByName[id])
 	}
-	return p.file.Errorf(at, "there is no access key with the id %.128q: declare it under keys", id)
+	return p.missing(p.file.Errorf(at, "there is no access key with the id %.128q: declare it under keys, or remove it from the file", id))
 }
 
 // useBucket checks a reference to a bucket, and returns the bucket's id. The id is empty if the
@@ -205,5 +189,15 @@ func (p *planner) useBucket(name string, at applyfile.Path) (adminv2.BucketID, e
 	case inFile:
 		return "", nil
 	}
-	return "", p.file.Errorf(at, "there is no bucket %.64q: declare it under buckets", name)
+	return "", p.missing(p.file.Errorf(at, "there is no bucket %.64q: declare it under buckets", name))
+}
+
+// missing handles a reference to a key or bucket that does not exist. With Options.SkipMissing it
+// records a failure and returns errSkipped.
+func (p *planner) missing(err error) error {
+	if !p.options.SkipMissing {
+		return err
+	}
+	p.failures = append(p.failures, err.Error())
+	return errSkipped
 }

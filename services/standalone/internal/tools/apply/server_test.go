@@ -26,6 +26,8 @@ type server struct {
 	api    *adminclient.Client
 	// env is the environment of the files that are applied.
 	env map[string]string
+	// path is the path of those files.
+	path string
 }
 
 // readyWriter closes its channel when the server prints its startup message.
@@ -70,11 +72,11 @@ func start(t *testing.T, env ...string) *server {
 	// A shared transport may keep an unused connection, which delays the server's shutdown.
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: access.AdminEndpoint, Token: access.AdminToken}, HTTP: client}
-	return &server{t, access, api, map[string]string{"SECRET_APP": firstSecret}}
+	return &server{t, access, api, map[string]string{"SECRET_APP": firstSecret}, "f.yaml"}
 }
 
 func (s *server) try(text string, o apply.Options) (apply.Result, error) {
-	f, err := applyfile.Parse(strings.NewReader(text), "f.yaml", func(name string) string { return s.env[name] })
+	f, err := applyfile.Parse(strings.NewReader(text), s.path, func(name string) string { return s.env[name] })
 	if err != nil {
 		return apply.Result{}, err
 	}

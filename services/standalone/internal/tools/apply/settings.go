@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"slices"
 	"strconv"
@@ -17,7 +18,8 @@ var permanentSettings = []string{"versioning", "objectLock"}
 // planSettings plans the bucket's settings as one update, which the store makes atomically.
 func (b *bucketPlan) planSettings() error {
 	want, err := b.boundSettings()
-	if err != nil {
+	skipLogging := errors.Is(err, errSkipped)
+	if err != nil && !skipLogging {
 		return err
 	}
 	var changes []Change
@@ -25,7 +27,7 @@ func (b *bucketPlan) planSettings() error {
 	for _, kind := range setting.Kinds() {
 		name, value := kind.About().Name, kind.Value(&want)
 		declared := b.file.Has(b.path.With(name))
-		if name == applyfile.ReplicationSetting || !declared && slices.Contains(permanentSettings, name) {
+		if name == applyfile.ReplicationSetting || name == "logging" && skipLogging || !declared && slices.Contains(permanentSettings, name) {
 			b.live[name] = true
 			continue
 		}
@@ -52,12 +54,14 @@ func (b *bucketPlan) updateSettings(values map[string]any) func(context.Context)
 }
 
 // boundSettings checks the settings' references to keys and buckets, and fills in the ids of the
-// referenced keys and buckets.
+// referenced keys and buckets. It returns errSkipped if logging refers to a missing one.
 func (b *bucketPlan) boundSettings() (s setting.Settings, err error) {
 	s = b.want.Settings
 	if s.Policy != nil {
 		for _, id := range s.Policy.Principals() {
-			if err := b.useKey(id, b.path.With("policy")); err != nil {
+			if b.isDeletedPrincipal(id) {
+				b.notice("%s: the policy names the deleted key %s", b.label, id)
+			} else if err := b.useKey(id, b.path.With("policy")); err != nil && !errors.Is(err, errSkipped) {
 				return s, err
 			}
 		}
@@ -72,6 +76,12 @@ func (b *bucketPlan) boundSettings() (s setting.Settings, err error) {
 	logging := *s.Logging
 	logging.BucketID, s.Logging = string(id), &logging
 	return s, b.useKey(logging.Key, b.path.With("logging", "key"))
+}
+
+// isDeletedPrincipal reports whether the stored policy names a key that no longer exists. An export
+// keeps such a statement, so it is not a typo.
+func (b *bucketPlan) isDeletedPrincipal(id string) bool {
+	return b.store.keys[id] == nil && b.file.Keys[id] == nil && b.have.Policy != nil && slices.Contains(b.have.Policy.Principals(), id)
 }
 
 // checkSupport refuses a setting that the store's configuration does not support.

@@ -18,12 +18,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// DefaultName is the value of File.Name if the file declares no name.
-const DefaultName = "default"
-
 // File declares buckets and access keys. An absent field declares nothing.
 type File struct {
-	Name    string             `json:"name" desc:"Tells several files for one store apart: --prune only removes what a file of the same name created"`
+	Name    string             `json:"name" desc:"Identifies the file to --prune, whatever its path. By default the path identifies it"`
 	Keys    map[string]*Key    `json:"keys" desc:"Access keys, by access key id"`
 	Buckets map[string]*Bucket `json:"buckets" desc:"Buckets, by name"`
 
@@ -97,6 +94,12 @@ func (p Path) key() string { return strings.Join(p, "\x00") }
 
 // position is a place in a file, counted from 1.
 type position struct{ line, column int }
+
+// Stdin is the source of a file that was read from standard input.
+const Stdin = "stdin"
+
+// Source returns the path from which the file was read, or Stdin.
+func (f *File) Source() string { return f.source }
 
 // Has reports whether the file states a value at p, even if the value is false or an empty list.
 func (f *File) Has(p Path) bool {

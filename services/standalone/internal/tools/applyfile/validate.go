@@ -39,7 +39,7 @@ func reason(err error) string {
 
 // validate checks everything that does not depend on a store, and fills in defaults.
 func (f *File) validate() error {
-	if f.Name = cmp.Or(f.Name, DefaultName); !catalog.PlainName(f.Name) || len(f.Name) > maxFileName {
+	if f.Name != "" && !catalog.PlainName(f.Name) || len(f.Name) > maxFileName {
 		return f.Errorf(Path{"name"}, "want up to %d letters, digits, hyphens and underscores", maxFileName)
 	}
 	for id, k := range Sorted(f.Keys) {

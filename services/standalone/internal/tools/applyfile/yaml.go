@@ -36,6 +36,9 @@ func (f *File) readYAML(in io.Reader) (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if estimateValues(text) > maxExpandedBytes/nodeBytes {
+		return nil, fmt.Errorf("%s: the file has too many values: split it into files with different name fields", f.source)
+	}
 	root, err := f.parseDocument(text)
 	if err != nil && tabIndent.Match(text) {
 		root, err = f.parseWithTabs(text)
@@ -46,6 +49,22 @@ func (f *File) readYAML(in io.Reader) (*yaml.Node, error) {
 	r := resolver{f: f, sizes: map[*yaml.Node]int{}}
 	root, _, err = r.resolve(root)
 	return root, err
+}
+
+// estimateValues counts the punctuation that begins a YAML value. The parser needs hundreds of bytes
+// for each value, so a file with too many is refused before it is parsed.
+func estimateValues(text []byte) (n int) {
+	for i, c := range text {
+		switch c {
+		case ',', '[', '{':
+			n++
+		case '-', ':', '?':
+			if i+1 == len(text) || text[i+1] <= ' ' {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // toUTF8 converts the file to UTF-8, normalizes line ends, and drops the DOS end-of-file mark.

@@ -21,8 +21,9 @@ func applyCommand(c *command.CLI) *cobra.Command {
 		Use: "apply FILE", GroupID: "use", Short: "Create and update buckets, keys and policies from a YAML file",
 		Long: `Make the store match FILE, or standard input for -. The whole file is validated
 first, and a second run changes nothing. Buckets, keys and settings that the file
-does not mention are kept. --prune removes them if an earlier run created them,
-except buckets with data. See docs/operations/apply.md.`,
+does not mention are kept. --prune removes the permissions and settings that this
+file declared before, and the keys and empty buckets that it created.
+See docs/operations/apply.md.`,
 		Example: "  hangar apply hangar.yaml --dry-run\n  hangar apply hangar.yaml --prune\n  hangar apply --schema > hangar.schema.json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if schema {
@@ -49,7 +50,7 @@ except buckets with data. See docs/operations/apply.md.`,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&o.DryRun, "dry-run", false, "show the differences, and change nothing")
-	f.BoolVar(&o.Prune, "prune", false, "remove buckets, keys and settings that this file created and no longer declares")
+	f.BoolVar(&o.Prune, "prune", false, "remove the permissions, settings, keys and empty buckets that have left this file")
 	f.BoolVar(&check, "check", false, "validate the file and its secrets, without a store")
 	f.BoolVar(&schema, "schema", false, "print the JSON Schema of such files")
 	return cmd
@@ -65,7 +66,7 @@ func printSchema(cmd *cobra.Command) error {
 
 func loadApplyFile(cmd *cobra.Command, name string) (file *applyfile.File, err error) {
 	if name == "-" {
-		file, err = applyfile.Parse(cmd.InOrStdin(), "stdin", os.Getenv)
+		file, err = applyfile.Parse(cmd.InOrStdin(), applyfile.Stdin, os.Getenv)
 	} else {
 		file, err = applyfile.Load(name)
 	}
