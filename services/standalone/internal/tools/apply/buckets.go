@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -157,7 +158,7 @@ func (b *bucketPlan) checkLocalAliases(id string, names []string) error {
 	if k := b.store.keys[id]; k != nil {
 		for _, other := range k.Info.Buckets {
 			if other.ID != b.stored.Info.ID && slices.ContainsFunc(names, func(name string) bool { return slices.Contains(other.LocalAliases, name) }) {
-				return b.file.Errorf(at, "the key has this name for another bucket: see hangar key info %s", id)
+				return b.file.Errorf(at, "the key has this name for another bucket: see hangar key info %s", shell.Quote(id))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -64,7 +65,7 @@ func (r *resource) checkKey(k *adminv2.ApplyKey, want *applyfile.Key, exists boo
 func (r *resource) createKey(id, secret string) {
 	c := Change{Action: Add, Resource: r.label}
 	if secret == "" {
-		secret, c.To = catalog.NewSecret(), "with a random secret; see hangar key info "+id+" --show-secret"
+		secret, c.To = catalog.NewSecret(), "with a random secret; see hangar key info "+shell.Quote(id)+" --show-secret"
 	}
 	mark := adminv2.AppliedChange{AccessKeyID: id, File: r.owner, Add: []string{keyPart}}
 	r.add(phaseCreate, func(ctx context.Context) error {
@@ -96,7 +97,7 @@ func (r *resource) planSecret(k *adminv2.ApplyKey, secret string) {
 		r.failUnreadable("secret")
 	case k.Secret == adminv2.SecretDifferent && unseenRotation:
 		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because the key was rotated by hand at %s: "+
-			"give the file the current secret (hangar key info %s --show-secret)", r.label, k.Info.Renewed.UTC().Format(time.RFC3339), id))
+			"give the file the current secret (hangar key info %s --show-secret)", r.label, k.Info.Renewed.UTC().Format(time.RFC3339), shell.Quote(id)))
 	case k.Secret == adminv2.SecretDifferent:
 		r.add(phaseRevoke, r.call("SetKeySecret", nil, adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret}),
 			Change{Action: Update, Resource: r.label, Field: "secret"})
@@ -184,7 +185,7 @@ func (p *planner) pruneKeys() error {
 		switch r := p.keyResource(k); {
 		case !r.owns(keyPart):
 			if r.noticeSharedOwner(keyPart); r.owns(adoptedPrefix+keyPart) && !p.usedKeys[id] {
-				p.notice("%s is no longer in the file, and still works, because the file did not create it: revoke it with hangar key delete", r.label)
+				p.notice("%s is no longer in the file, and still works, because the file did not create it: revoke it with hangar key delete %s", r.label, shell.Quote(id))
 			}
 			if err := r.planAttributes(k, &applyfile.Key{}); err != nil {
 				return err
@@ -195,7 +196,7 @@ func (p *planner) pruneKeys() error {
 			p.notice("%s is no longer in the file: --prune deletes it", r.label)
 		case slices.ContainsFunc(p.store.Keys, func(other adminv2.ApplyKey) bool { return other.Info.Parent == id }):
 			// Deleting the key would also delete its service accounts, which the file did not create.
-			p.failures = append(p.failures, fmt.Sprintf("%s was not pruned, because it has service accounts: to delete them with it, run hangar key delete %s", r.label, id))
+			p.failures = append(p.failures, fmt.Sprintf("%s was not pruned, because it has service accounts: to delete them with it, run hangar key delete %s", r.label, shell.Quote(id)))
 		default:
 			r.add(phaseRevoke, r.call("DeleteKey", url.Values{"id": {id}}, nil), Change{Action: Remove, Resource: r.label})
 		}

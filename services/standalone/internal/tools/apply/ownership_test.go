@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // createByHand creates the bucket payroll, which the key human may write and a principal may read.
@@ -14,8 +15,12 @@ func (s *server) createByHand(principal string) {
 	s.post("CreateBucket", nil, adminv2.NewBucket{GlobalAlias: new("payroll")})
 	s.post("SetKeySecret", nil, adminv2.KeySecret{AccessKeyID: "human", SecretAccessKey: firstSecret, Create: true})
 	s.post("AllowBucketKey", nil, adminv2.PermissionChange{BucketID: s.bucketID("payroll"), AccessKeyID: "human", Permissions: &adminv2.BucketPermChange{Write: true}})
-	s.post("UpdateBucket", url.Values{"id": {s.bucketID("payroll")}}, map[string]any{"settings": map[string]string{"policy": `{"Version": "2012-10-17", "Statement": [
-		{"Effect": "Allow", "Principal": {"AWS": "` + principal + `"}, "Action": "s3:GetObject", "Resource": "arn:aws:s3:::payroll/*"}]}`}})
+	document, err := policy.ForBucket([]byte(`{"Version": "2012-10-17", "Statement": [
+		{"Effect": "Allow", "Principal": {"AWS": "`+principal+`"}, "Action": "s3:GetObject", "Resource": "arn:aws:s3:::payroll/*"}]}`), "payroll")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.post("UpdateBucket", url.Values{"id": {s.bucketID("payroll")}}, map[string]any{"settings": map[string]any{"policy": document}})
 }
 
 func TestPruneRevokesExportedAccess(t *testing.T) {
