@@ -16,7 +16,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/dev"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -37,8 +36,7 @@ type commands struct{ version string }
 func (c commands) Server(ctx context.Context, dir string) error { return c.serve(ctx, dir, nil) }
 
 func (c commands) Join(ctx context.Context, dir string, o cli.JoinOptions) error {
-	part := machines.Part{Services: o.Services, Witness: o.Witness}
-	return c.serve(ctx, dir, &Invited{machines.Request{Line: o.Line, Zone: o.Zone, Part: part}, o.Only})
+	return c.serve(ctx, dir, &Invited{membership.NewRequest(o.Line, o.Zone, o.Services, o.Witness), o.Only})
 }
 
 func (c commands) serve(ctx context.Context, dir string, invited *Invited) error {

@@ -10,7 +10,6 @@ import (
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -54,7 +53,7 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 	if err != nil {
 		return "", err
 	}
-	if at.Dir != "" && machines.HostedElsewhere(at.Dir) {
+	if at.Dir != "" && membership.HostedElsewhere(at.Dir) {
 		ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 		defer cancel()
 		return file, membership.TakeOver(ctx, at.Dir, file, force)
@@ -133,7 +132,7 @@ func openBroker(g *lifecycle.Group, dir string) (*natsd.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if machines.HostedElsewhere(dir) {
+	if membership.HostedElsewhere(dir) {
 		return nil, fmt.Errorf("%s is one of several machines that keep the control state together, or has it from them: a copy is in %s", dir, filepath.Join(dir, process.ControlCopy))
 	}
 	lock, err := datadir.Lock(dir, place.Use)

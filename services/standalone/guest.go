@@ -14,7 +14,6 @@ import (
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
@@ -86,9 +85,9 @@ func (s *guest) serve(service string, ops bool) error {
 	}
 	return process.Serve(s.g, service, func(ctx context.Context) error {
 		switch service {
-		case machines.Meta:
+		case membership.Meta:
 			return meta.RunProcess(ctx, meta.ProcessConfig{DataDir: c.Meta.Dir, Direct: meta.Direct{Addr: "off"}, Meta: c.Meta, Process: p}, c.Version)
-		case machines.Blocks:
+		case membership.Blocks:
 			return blocks.RunProcess(ctx, blocks.ProcessConfig{DataDir: c.Blocks.Dir, Direct: blocks.Direct{Addr: "off"}, Blocks: c.Blocks, Process: p}, c.Version)
 		}
 		return gateway.RunProcess(ctx, gateway.ProcessConfig{Gateway: c.Gateway, Process: p}, c.Version)
@@ -116,7 +115,7 @@ func healthError(r telemetry.Report) error {
 
 // announce stores the machine's endpoints in the data directory, and prints them.
 func (s *guest) announce(welcome, notice string) error {
-	gw, serves := s.member.Node(machines.Gateway)
+	gw, serves := s.member.Node(membership.Gateway)
 	at := func(configured, chosen string) string {
 		host, _, _ := net.SplitHostPort(configured)
 		_, port, err := net.SplitHostPort(chosen)

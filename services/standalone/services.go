@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -217,7 +216,7 @@ func (s *server) complete(ctx context.Context, n conns, adm *admin.Service, befo
 
 // meta starts the node that keeps rows, if this machine runs one.
 func (s *server) meta(ctx context.Context, n conns) error {
-	if !s.member.Runs(machines.Meta) {
+	if !s.member.Runs(membership.Meta) {
 		return nil
 	}
 	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Others: true, Stirred: s.mirror.Current})
@@ -240,7 +239,7 @@ func (s *server) meta(ctx context.Context, n conns) error {
 
 // blocks starts the node that keeps blocks, if this machine runs one.
 func (s *server) blocks(n conns, rows metaapi.Rows) error {
-	if !s.member.Runs(machines.Blocks) {
+	if !s.member.Runs(membership.Blocks) {
 		return nil
 	}
 	b, err := blocks.New(s.c.Blocks, blocks.Deps{
@@ -260,7 +259,7 @@ func (s *server) blocks(n conns, rows metaapi.Rows) error {
 }
 
 func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Store, adm *admin.Service) error {
-	if !s.member.Runs(machines.Gateway) {
+	if !s.member.Runs(membership.Gateway) {
 		return nil
 	}
 	deps := gateway.Deps{

@@ -25,7 +25,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -118,7 +117,7 @@ func Run(ctx context.Context, c Config) (ended error) {
 		return err
 	}
 	notice = strings.TrimSpace(https + "\n\n" + notice)
-	if machines.IsGuest(c.Dir) {
+	if membership.IsGuest(c.Dir) {
 		if c.Apply.File != "" {
 			return errors.New("HANGAR_APPLY_FILE: this machine has no Admin API: run hangar apply against the cluster's")
 		}
@@ -338,7 +337,7 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 	if addr := s.c.Gateway.K2VAddr; addr != "" {
 		a.K2VEndpoint = endpoint(s.c.Gateway.TLSCert != "", addr)
 	}
-	if !s.member.Runs(machines.Gateway) {
+	if !s.member.Runs(membership.Gateway) {
 		a.S3Endpoint, a.K2VEndpoint = "", ""
 	}
 	if made.BucketDeleted {
@@ -379,7 +378,7 @@ func (s *server) away() (notices []string, err error) {
 		service, dir string
 		identify     func(string) (object.NodeID, error)
 		ring         *layout.Ring
-	}{{machines.Meta, s.c.Meta.Dir, meta.Identify, &l.Meta}, {machines.Blocks, s.c.Blocks.Dir, blocks.Identify, &l.Blocks}} {
+	}{{membership.Meta, s.c.Meta.Dir, meta.Identify, &l.Meta}, {membership.Blocks, s.c.Blocks.Dir, blocks.Identify, &l.Blocks}} {
 		node, err := x.identify(x.dir)
 		if err != nil {
 			return nil, err

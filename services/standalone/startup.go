@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -23,7 +22,7 @@ import (
 
 // Invited holds the arguments of `hangar join`.
 type Invited struct {
-	machines.Request
+	membership.Request
 	// Only makes Run return once the machine is admitted. A system service then runs the server.
 	Only bool
 }

@@ -202,7 +202,9 @@ func forbidden(dir, own string) string {
 		if !strings.HasPrefix(own, "client/") {
 			return "what others build upon knows nothing of the inside"
 		}
-	case strings.HasPrefix(dir, "services/standalone"):
+	case strings.HasSuffix(own, "/membership/machines") && !strings.Contains(dir, "/membership"):
+		return "package membership is the interface to the machines of a cluster"
+	case strings.HasPrefix(dir, "services/standalone"), strings.HasPrefix(own, "services/internal/"):
 		return ""
 	case strings.HasPrefix(dir, "services/"):
 		service := strings.Join(strings.SplitN(dir, "/", 3)[:2], "/")
@@ -289,6 +291,7 @@ func TestTheRulesBite(t *testing.T) {
 		{"services/gateway/internal/s3", "services/meta"},
 		{"services/meta", "services/metadata"},
 		{"client/k2v", "shared/domain/fault"},
+		{"services/standalone", "services/standalone/internal/membership/machines"},
 	} {
 		if forbidden(c[0], c[1]) == "" {
 			t.Errorf("%s may import %s", c[0], c[1])

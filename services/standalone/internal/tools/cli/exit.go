@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"hangar.example/hangar.git/client/k2v"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
+	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/items"
@@ -30,7 +30,7 @@ func classify(err error) error {
 	code := command.ExitFailed
 	if e, ok := errors.AsType[*command.Error](err); ok {
 		code = e.Code
-	} else if errors.Is(err, machines.ErrRemoved) {
+	} else if errors.Is(err, membership.ErrRemoved) {
 		code = command.ExitMissing // after which the unit of the package does not start the server again
 	} else if e, ok := errors.AsType[*adminclient.Error](err); ok {
 		switch {

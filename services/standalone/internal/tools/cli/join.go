@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
-	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
+	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
@@ -61,7 +61,7 @@ func forStorageOnly(c *command.CLI, cmd *cobra.Command, a adminclient.Answer) ([
 	if err := a.Decode(&made); err != nil {
 		return nil, err
 	}
-	line, err := machines.ParseLine(made.Line)
+	line, err := membership.StorageOnly(made.Line)
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +72,7 @@ func forStorageOnly(c *command.CLI, cmd *cobra.Command, a adminclient.Answer) ([
 	if !status.Authenticated || !status.SecretsSealed || !status.OldData.Finished {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: that machine could read your data, because encryption is not set up or not complete: see hangar seal status.")
 	}
-	line.StorageOnly = true
-	return json.Marshal(adminv2.Invitation{Line: line.String()})
+	return json.Marshal(adminv2.Invitation{Line: line})
 }
 
 // JoinOptions are the argument and the flags of hangar join.
