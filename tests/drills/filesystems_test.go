@@ -1,0 +1,79 @@
+package drills
+
+import (
+	"bytes"
+	"crypto/rand"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// mountFUSE runs a script that mounts a file system at ./disk, and returns that directory.
+func mountFUSE(t *testing.T, program, script string) string {
+	t.Helper()
+	if _, err := os.Stat("/dev/fuse"); err != nil || os.Getuid() != 0 {
+		t.Skip("needs root and FUSE")
+	}
+	harness.Program(t, program)
+	cmd := exec.Command("sh", "-ec", "mkdir disk; "+script)
+	cmd.Dir = t.TempDir()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	dir := filepath.Join(cmd.Dir, "disk")
+	t.Cleanup(func() { harness.Command(t, nil, "umount", dir) })
+	return dir
+}
+
+func mountMergerfs(t *testing.T, cache string) string {
+	t.Helper()
+	// mergerfs treats the paths of its branches as patterns, so they are relative.
+	return mountFUSE(t, "mergerfs", "mkdir a b; mergerfs -o category.create=mfs,minfreespace=1M,cache.files="+cache+" a:b disk")
+}
+
+func checkObjectSurvivesKill(t *testing.T, s *harness.Server) {
+	t.Helper()
+	want, bucket, key := make([]byte, 2<<20), new(harness.Bucket), new("photo")
+	rand.Read(want)
+	if _, err := harness.SDK(s.S3).PutObject(t.Context(), &s3.PutObjectInput{Bucket: bucket, Key: key, Body: bytes.NewReader(want)}); err != nil {
+		t.Fatal(err)
+	}
+	s.Kill()
+	s.Restart()
+	out, err := harness.SDK(s.S3).GetObject(t.Context(), &s3.GetObjectInput{Bucket: bucket, Key: key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer out.Body.Close()
+	if got, err := io.ReadAll(out.Body); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("read %d bytes that differ from the upload: %v", len(got), err)
+	}
+}
+
+func TestFileSystemWithoutHardLinks(t *testing.T) {
+	t.Parallel()
+	dir := mountFUSE(t, "mount.exfat-fuse", `truncate -s 4G image; mkfs.exfat image; loop=$(losetup -f --show image)
+		trap 'losetup -d $loop' EXIT; mount.exfat-fuse $loop disk`)
+	checkObjectSurvivesKill(t, harness.StartOn(t, filepath.Join(dir, "data")))
+}
+
+// TestFileSystemWithoutMmap checks the refusal, and follows both pieces of its advice.
+func TestFileSystemWithoutMmap(t *testing.T) {
+	t.Parallel()
+	uncached := mountMergerfs(t, "off")
+	env := []string{"HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_ADMIN_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR="}
+	p := harness.Run(t, env, harness.Bin(t, "hangar"), "server", "--data", filepath.Join(uncached, "data"))
+	if status, err := p.Wait(time.Minute); err != nil || status == 0 || !strings.Contains(p.Output(), "cannot map files into memory") {
+		t.Fatalf("exit status %d, %v:\n%s", status, err, p.Output())
+	}
+	checkObjectSurvivesKill(t, harness.Start(t, "HANGAR_BLOCKS_DATA_DIRS="+mountMergerfs(t, "off")))
+	checkObjectSurvivesKill(t, harness.StartOn(t, filepath.Join(mountMergerfs(t, "auto-full"), "data")))
+}
