@@ -33,9 +33,16 @@ const (
 // Encrypt allows five failed validations in an hour.
 var failurePauses = []time.Duration{10 * time.Second, 2 * time.Minute, 10 * time.Minute, 20 * time.Minute, 40 * time.Minute, time.Hour}
 
+// hourlyAttempts is the number of consecutive failures after which orders are tried only daily. Let's
+// Encrypt pauses a name after 1,152 consecutive failures, and forgives one a day.
+const hourlyAttempts = 720
+
 var errClaimed = errors.New("another process has claimed the order")
 
 func (r *record) failurePause() time.Duration {
+	if r.Attempts > hourlyAttempts {
+		return 24 * time.Hour
+	}
 	return failurePauses[min(max(r.Attempts, 1), len(failurePauses))-1]
 }
 
