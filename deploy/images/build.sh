@@ -19,8 +19,9 @@ for processor in "${@:-amd64}"; do
 	(cd deploy/images && GOWORK=off CGO_ENABLED=0 GOOS=linux GOARCH=$processor "${GO:-go}" build -trimpath -buildvcs=false -ldflags '-s -w' -o "$OUT/$processor/minio-tools" ./tools)
 done
 (cd deploy/images && GOWORK=off CGO_ENABLED=0 "${GO:-go}" build -trimpath -buildvcs=false -o "$OUT/pack-images" .)
-"$OUT/pack-images" -programs "$OUT" -version "$plain" -revision "${REVISION:-$(git rev-parse HEAD)}" -created "$created" -out "$OUT" ${PUSH:+-push "$PUSH"} "${@:-amd64}"
-rm "$OUT/pack-images"
+{ cat LICENSE && echo && deploy/packages/notices.sh; } >"$OUT/image-licences"
+"$OUT/pack-images" -licence "$OUT/image-licences" -programs "$OUT" -version "$plain" -revision "${REVISION:-$(git rev-parse HEAD)}" -created "$created" -out "$OUT" ${PUSH:+-push "$PUSH"} "${@:-amd64}"
+rm "$OUT/pack-images" "$OUT/image-licences"
 
 chart=$(mktemp -d)
 trap 'rm -rf "$chart"' EXIT

@@ -19,6 +19,8 @@ trap 'rm -rf "$work"' EXIT
 chmod 755 "$work" # apt downloads as a user of its own
 mkdir -p "$work"/{lists/partial,none,toolbox}
 echo "deb [signed-by=$keyring] ${DEBIAN_MIRROR:-http://deb.debian.org/debian} bookworm main" >"$work/sources.list"
+# Current certificate authorities are published as security updates.
+echo "deb [signed-by=$keyring] ${DEBIAN_SECURITY_MIRROR:-http://deb.debian.org/debian-security} bookworm-security main" >>"$work/sources.list"
 apt() {
 	apt-get -qq -o "APT::Architecture=$processor" -o "APT::Architectures=$processor" -o "Dir::Etc::SourceList=$work/sources.list" -o "Dir::Etc::SourceParts=$work/none" \
 		-o "Dir::State::Lists=$work/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$work" -o Acquire::Languages=none -o "APT::Sandbox::User=$(id -un)" "$@"
@@ -30,7 +32,7 @@ if [ -n "${TOOLBOX_PINNED:-}" ]; then
 	sums=$(cd "$work" && sha256sum -- *.deb)
 	if grep -vxF "$pinned" <<<"$sums" >&2; then
 		echo "These Debian packages are not in deploy/images/toolbox.sha256. For a new release, replace their lines there." >&2
-		echo "To reproduce an earlier release, set DEBIAN_MIRROR to a snapshot of Debian from that day." >&2
+		echo "To reproduce an earlier release, set DEBIAN_MIRROR and DEBIAN_SECURITY_MIRROR to snapshots of Debian from that day." >&2
 		exit 1
 	fi
 fi

@@ -38,6 +38,8 @@ find "$OUT" -maxdepth 1 -name 'hangar*' \( -name '*.deb' -o -name '*.rpm' -o -na
 export MANUAL=$OUT/manual
 rm -rf "$MANUAL"
 CGO_ENABLED=0 "$GO" run ./services/standalone/cmd/manual "$MANUAL"
+export NOTICES=$OUT/THIRD-PARTY-NOTICES
+deploy/packages/notices.sh >"$NOTICES"
 
 linux_packages() { # PROCESSOR
 	local format what
@@ -54,7 +56,7 @@ archive() { # PLATFORM
 	local dir=$OUT/$name
 	rm -rf "$dir" "$dir.zip"
 	mkdir -p "$dir"
-	cp -r LICENSE README.md docs "$dir/"
+	cp -r LICENSE "$NOTICES" README.md docs "$dir/"
 	case $1 in
 	linux-*)
 		mkdir "$dir/lib"

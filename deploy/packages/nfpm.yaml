@@ -27,6 +27,7 @@ contents:
   - {src: "${MANUAL}/completion/_hangar", dst: /usr/share/zsh/site-functions/_hangar, expand: true}
   - {src: "${MANUAL}/completion/hangar.fish", dst: /usr/share/fish/vendor_completions.d/hangar.fish, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/hangar/copyright}
+  - {src: "${NOTICES}", dst: /usr/share/doc/hangar/THIRD-PARTY-NOTICES, file_info: {mode: 0644}, expand: true}
   - {src: README.md, dst: /usr/share/doc/hangar/README.md}
   - {src: docs, dst: /usr/share/doc/hangar/docs, type: tree}
 scripts:

@@ -32,6 +32,7 @@ contents:
   - {dst: /etc/hangar, type: dir, file_info: {mode: 0750}}
   - {src: deploy/packages/cluster.env, dst: /etc/hangar/cluster.env, type: config|noreplace, file_info: {mode: 0640}}
   - {src: LICENSE, dst: /usr/share/doc/hangar-services/copyright}
+  - {src: "${NOTICES}", dst: /usr/share/doc/hangar-services/THIRD-PARTY-NOTICES, file_info: {mode: 0644}, expand: true}
 scripts:
   postinstall: deploy/packages/services/after-install.sh
   preremove: deploy/packages/services/before-remove.sh
