@@ -261,7 +261,9 @@ func (g *Gateway) Run(ctx context.Context) error {
 			return errors.Join(err, ln.Close())
 		}
 		group.Go("who watches buckets", g.watch.Run)
-		g.startRequestLogs(group, api, seen)
+		if err := g.startRequestLogs(group, api, seen); err != nil {
+			return errors.Join(err, ln.Close())
+		}
 		conf = g.manageCertificates(ctx, group, conf, seen)
 		handler := g.held(ctx, edge{api, g.tokens(seen), g.health(), g.metrics(), g.admin(seen), console{g.cfg.ConsolePort, g.cfg.ConsoleURL}})
 		server := httpd.New(httpd.Config{
@@ -297,6 +299,7 @@ func (g *Gateway) apiOptions(seen *metrics) webapi.Options {
 			g.trace.Observe(o)
 			g.requests.Observe(&o)
 		}, Now: g.deps.Now, TrustedProxies: g.cfg.TrustedProxies,
+		Used:             func(id string, generation int64) { g.requests.KeyUsed(id, generation) },
 		TLSVersionHeader: g.cfg.ProxyTLS, BehindTLS: g.cfg.BehindTLS,
 	}
 }

@@ -7,13 +7,14 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/requestlog"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
+	"hangar.example/hangar.git/services/internal/activity"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
 // startRequestLogs starts recording usage, the audit log and bucket access logs. Call
 // startRequestLogs before starting the APIs, so that the recording stops only after the last
 // request.
-func (g *Gateway) startRequestLogs(group *lifecycle.Group, api *s3.API, seen *metrics) {
+func (g *Gateway) startRequestLogs(group *lifecycle.Group, api *s3.API, seen *metrics) error {
 	g.requests = requestlog.New(requestlog.Options{
 		Rows: g.deps.Rows, View: g.deps.View, Audited: g.cfg.AuditRequests, Targets: g.cfg.AuditTargets, DeliverAfter: g.cfg.BucketLogAfter,
 		Now: g.deps.Now, Log: g.deps.Telemetry.Logger,
@@ -26,4 +27,12 @@ func (g *Gateway) startRequestLogs(group *lifecycle.Group, api *s3.API, seen *me
 		Name: "hangar_bucket_log_lines_lost_total", Help: "Lines that are missing from the logs of buckets, because too many waited or the target bucket refused them.",
 	}, func() float64 { _, lines := g.requests.Lost(); return float64(lines) }))
 	group.Go("usage and logs", func(ctx context.Context) error { return g.requests.Run(ctx, api.PutLog) })
+	if g.deps.Conn == nil {
+		return nil
+	}
+	stop, err := activity.Serve(g.deps.Conn, g.deps.Conn.Node(), &g.requests.Denials, &g.requests.Keys)
+	if err == nil {
+		group.Defer("activity queries", func(context.Context) error { stop(); return nil })
+	}
+	return err
 }

@@ -102,6 +102,7 @@ func (g *Gateway) admin(seen *metrics) *minioadmin.API {
 	}
 	return minioadmin.New(minioadmin.Options{
 		Options: g.apiOptions(seen), Management: g.deps.Management, Trace: &g.trace, Refused: func(o *webapi.Outcome) { g.requests.Refused(o) },
+		Denied: func(o *webapi.Outcome) { g.requests.ObserveDenial(o) },
 	})
 }
 
@@ -109,7 +110,9 @@ func (g *Gateway) tokens(seen *metrics) *sts.Service {
 	o := sts.Options{Options: g.apiOptions(seen)}
 	o.Fill()
 	if g.cfg.OIDCIssuer != "" {
-		o.Provider = &sts.OpenID{Issuer: g.cfg.OIDCIssuer, ClientID: g.cfg.OIDCClient, Claim: g.cfg.OIDCClaim}
+		provider := &sts.OpenID{Issuer: g.cfg.OIDCIssuer, ClientID: g.cfg.OIDCClient, Claim: g.cfg.OIDCClaim, Now: o.Now}
+		g.deps.Telemetry.Health.Warn("openid", provider.Warnings)
+		o.Provider = provider
 	}
 	return sts.New(o)
 }

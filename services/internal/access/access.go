@@ -93,7 +93,7 @@ func (w *Who) standing(v Directory, now time.Time) (s standing, err error) {
 		return s, err
 	}
 	if !w.Until.IsZero() && !now.Before(w.Until) {
-		return s, fault.Wrap(fault.NotFound, ErrNoSuchKey, "the session has ended")
+		return s, WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "the session has ended"), "the temporary credentials have expired")
 	}
 	s.limit, s.until = w.Limit, w.Until
 	signer, secret := s.key, cmp.Or(w.Secret, s.key.Secret)
@@ -149,6 +149,11 @@ type Ask struct {
 
 	// seen is what was found out about conditions for the same request.
 	seen *policy.Seen
+	// bound and keyIsPrefix make the Ask stand for a set of requests: see policy.Request.
+	bound       policy.Bound
+	keyIsPrefix bool
+	// allowedBy, if not nil, collects the rules that allow the request.
+	allowedBy *[]Rule
 }
 
 // Directory is the part of the control state that decisions rest on; a
@@ -167,7 +172,7 @@ type Directory interface {
 func Key(v Directory, id string, now time.Time) (*catalog.Key, error) {
 	k := lookup(v, id)
 	if k == nil || k.Expired(now) {
-		return nil, fault.Wrap(fault.NotFound, ErrNoSuchKey, "access key %q", id)
+		return nil, WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "access key %q", id), unusableKey(id, k))
 	}
 	return k, nil
 }
@@ -180,27 +185,16 @@ func Bucket(v Directory, k *catalog.Key, limit *policy.Document, ask *Ask) (*cat
 	if b == nil && !hidesMissing(k, limit, ask) {
 		return nil, fault.Wrap(fault.NotFound, ErrNoSuchBucket, "bucket %q", ask.Bucket)
 	}
-	if b == nil || !may(v, b, k, limit, ask) {
-		return nil, fault.New(fault.Denied, "Access Denied")
+	if b == nil {
+		return nil, WithReason(errDenied, "the bucket does not exist, and the key's policy does not allow the request")
+	}
+	if why := decide(v, b, k, limit, ask); why.refused() {
+		return nil, why.asError(k)
 	}
 	if ask.Need == Write && b.State != catalog.BucketActive {
 		return nil, fault.Wrap(fault.Conflict, ErrBucketBusy, "bucket %q", ask.Bucket)
 	}
 	return b, nil
-}
-
-// may is the decision on all acts of a request.
-func may(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Document, ask *Ask) bool {
-	names := namesOf(v, b, k, limit, ask.Bucket)
-	if !mayOne(v, b, k, limit, ask, &Act{ask.Need, ask.Action, ask.Key, ask.Facts, ask.MinIOAction}, names) {
-		return false
-	}
-	for i := range ask.Also {
-		if !mayOne(v, b, k, limit, ask, &ask.Also[i], names) {
-			return false
-		}
-	}
-	return true
 }
 
 // namesOf are the names that the policies of a key may have for a bucket: all that lead
@@ -227,52 +221,6 @@ func Names(v Directory, b *catalog.Bucket, k *catalog.Key, asked string) []strin
 		names = append(names, asked)
 	}
 	return names
-}
-
-// mayOne is the decision on one act: somebody may if their key's permission on the bucket,
-// their key's policy or the bucket's says so, and no policy says no. A temporary key may do
-// no more than its limit, besides.
-func mayOne(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Document, ask *Ask, act *Act, names []string) bool {
-	restricted := b.PublicAccessBlock != nil && b.PublicAccessBlock.RestrictPublicBuckets
-	allowed := k != nil && permits(v, b, k, act.Need) || ask.Site && b.Website != nil && !restricted || ask.Listed && listsCount(b) ||
-		len(b.ACL) > 0 && listsCount(b) && b.ACL.Gives(permissionFor(ask, act), k != nil)
-	if b.Policy == nil && limit == nil && (k == nil || k.Policy == nil) {
-		return allowed
-	}
-	if ask.Each {
-		return true
-	}
-	r := policy.Request{Action: act.Action, Key: act.Key, Facts: act.Facts, Buckets: names, Seen: ask.seen}
-	if names != nil {
-		r.BucketID = b.ID.String()
-	}
-	if act.Action != "s3:PutObjectAcl" || !listsCount(b) { // in MinIO, a list lets nobody in
-		r.MinIOAction = act.MinIOAction
-	}
-	verdict, byOwn := policy.Silent, false
-	if k != nil {
-		r.Principal = k.ID
-		if k.Policy != nil {
-			verdict = k.Policy.Judge(&r)
-			byOwn = verdict == policy.Allowed && k.Governed()
-		}
-	}
-	if b.Policy != nil {
-		said := b.Policy.Judge(&r)
-		if said == policy.Allowed && restricted && b.Policy.Public() {
-			if said = policy.Silent; k != nil {
-				said = b.Policy.WithoutPublic().Judge(&r)
-			}
-		}
-		verdict = verdict.And(said)
-	}
-	if verdict == policy.Allowed && act.Need == Own && !byOwn {
-		verdict = policy.Silent // the admin service changes buckets for their owners only
-	}
-	if verdict == policy.Denied || !allowed && verdict != policy.Allowed {
-		return false
-	}
-	return limit == nil || limit.Judge(&r) == policy.Allowed
 }
 
 // permissionFor is what an access control list of a bucket must give for an act, empty if

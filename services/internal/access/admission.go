@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -23,6 +24,9 @@ type Source struct {
 	// Fresh returns once View shows every change that was complete before the call.
 	// Errors: Unavailable. Nil is for a directory that always does.
 	Fresh func(ctx context.Context) error
+	// Used, if not nil, is called with the access key of each authenticated request, and the
+	// generation of its secret. It is also called for the parent of a service account, with 0.
+	Used func(keyID string, generation int64)
 }
 
 // mostGrants is how many buckets a request is about: that of the object, and of
@@ -69,6 +73,11 @@ func (a *Admission) Admit(ctx context.Context, from Source, now func() time.Time
 	s, err := Decide(ctx, from, &view, func(v Directory) (standing, error) { return who.standing(v, now()) })
 	if err != nil {
 		return nil, err
+	}
+	if from.Used != nil && s.key != nil && s.key.Token == nil {
+		if from.Used(cmp.Or(who.Child.ID, who.KeyID), s.generation); who.Child.ID != "" {
+			from.Used(who.KeyID, 0)
+		}
 	}
 	if who.Limit = s.limit; s.key != nil && who.Secret == "" {
 		who.Secret = s.key.Secret
@@ -146,7 +155,7 @@ func (a *Admission) Part() *Admission {
 func (a *Admission) Service(ctx context.Context, ask Ask) error {
 	_, err := Decide(ctx, a.from, &a.view, func(v Directory) (struct{}, error) {
 		if a.key.Token != nil { // administrators list and create buckets through the Admin API
-			return struct{}{}, fault.New(fault.Denied, "Access Denied")
+			return struct{}{}, WithReason(errDenied, "an admin token cannot list or create buckets through S3")
 		}
 		k := v.Key(a.key.ID)
 		for _, act := range append([]Act{{Action: ask.Action, Facts: ask.Facts}}, ask.Also...) {
@@ -154,14 +163,9 @@ func (a *Admission) Service(ctx context.Context, ask Ask) error {
 			if ask.Bucket != "" {
 				r.Buckets = []string{ask.Bucket}
 			}
-			own := policy.Silent
-			if k != nil && k.Policy != nil {
-				own = k.Policy.Judge(&r)
-			}
-			// The admin service cannot evaluate conditions: see catalog.Key.Confirms.
-			lacking := own != policy.Allowed && k != nil && k.Policy.MinIO() && !k.AllowCreateBucket
-			if own == policy.Denied || lacking || a.who.Limit != nil && a.who.Limit.Judge(&r) != policy.Allowed {
-				return struct{}{}, fault.New(fault.Denied, "Access Denied")
+			if why := decideService(k, a.who.Limit, &ask, &r); why.refused() {
+				why.action = act.Action
+				return struct{}{}, why.asError(a.key)
 			}
 		}
 		return struct{}{}, nil

@@ -27,6 +27,7 @@ func (a *Admission) withGrantHint(v Directory, ask *Ask, err error) error {
 	if b := v.Resolve(k, ask.Bucket); b == nil || b.Keys[k.ID] != (catalog.Permission{}) {
 		return err
 	}
-	return fault.New(fault.Denied, "Access Denied: the key has no permission on this bucket. An administrator can grant it with: hangar bucket allow %s %s %s",
+	hint := fault.New(fault.Denied, "Access Denied: the key has no permission on this bucket. An administrator can grant it with: hangar bucket allow %s %s %s",
 		shell.Quote(ask.Bucket), shell.Quote(k.ID), permissionFlags[ask.Need])
+	return WithReason(hint, Reason(err))
 }

@@ -27,7 +27,7 @@ func (a *Admission) ListsAll(facts func(key string) []string) bool {
 func (a *Admission) MayAlone(b *catalog.Bucket, ask Ask) bool {
 	private := *b
 	private.Policy, private.ACL = nil, nil
-	return may(a.view, &private, a.key, a.who.Limit, &ask)
+	return !decide(a.view, &private, a.key, a.who.Limit, &ask).refused()
 }
 
 // hidesMissing reports whether MinIO would deny a request before checking that the bucket exists.

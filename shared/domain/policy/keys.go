@@ -46,6 +46,13 @@ var keyNames = func() map[string]key {
 	return all
 }()
 
+// ConditionKey returns the spelling of a condition key that Request.Facts receives, and whether
+// the key is supported.
+func ConditionKey(name string) (string, bool) {
+	k, ok := findKey(name)
+	return k.name, ok
+}
+
 func findKey(name string) (key, bool) {
 	lower := strings.ToLower(name)
 	for _, prefix := range tagKeys {

@@ -52,6 +52,8 @@ type Entry struct {
 	BytesIn  int64  `json:"bytesIn,omitempty"`
 	BytesOut int64  `json:"bytesOut,omitempty"`
 	Millis   int64  `json:"millis,omitempty"`
+	// Reason explains to operators why a request was denied.
+	Reason string `json:"reason,omitempty"`
 	// Lost is the number of missing entries, in an OperationLost entry.
 	Lost int64 `json:"lost,omitempty"`
 }
@@ -67,6 +69,8 @@ type Actor struct {
 	Parent string `json:"parent,omitempty"`
 	// Name is the name that the key or token had at the time of the request.
 	Name string `json:"name,omitempty"`
+	// Subject is the OpenID Connect user who obtained the temporary credentials.
+	Subject string `json:"subject,omitempty"`
 	// Address is the client's address. Behind a trusted proxy, Address is the address that the proxy
 	// forwarded.
 	Address string `json:"address,omitempty"`
@@ -101,6 +105,8 @@ type Origin struct {
 	Signer  string `json:"signer,omitempty"`
 	Address string `json:"address,omitempty"`
 	Agent   string `json:"agent,omitempty"`
+	// Subject is the same as in Actor.
+	Subject string `json:"subject,omitempty"`
 }
 
 type originKey struct{}
@@ -141,7 +147,7 @@ func clip(text string) string {
 // lines encodes an entry as one line of JSON, or as several lines if the entry has many objects.
 func (e Entry) lines() (all [][]byte, err error) {
 	e.Time = e.Time.UTC()
-	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error} {
+	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error, &e.Reason, &e.Subject} {
 		*text = clip(*text)
 	}
 	for rest := e.Objects; len(all) == 0 || len(rest) > 0; e.BytesIn, e.BytesOut = 0, 0 {
@@ -163,7 +169,7 @@ func (e Entry) lines() (all [][]byte, err error) {
 type Filter struct {
 	// Since (inclusive) and Until (exclusive) bound the times of the selected entries.
 	Since, Until time.Time
-	// Who selects entries by access key, token id, key name, token name or client address.
+	// Who selects entries by access key, token id, key name, token name, subject or client address.
 	Who string
 	// Bucket is a bucket name and BucketID is that bucket's id; an entry must match the name or the
 	// id. Bucket also matches the source bucket of a copy.
@@ -184,7 +190,7 @@ func (f *Filter) selects(e *Entry) bool {
 		return false
 	case e.Operation == OperationLost: // the lost entries might have matched
 		return true
-	case f.Who != "" && f.Who != e.Key && f.Who != e.Parent && f.Who != e.Token && f.Who != e.Name && f.Who != e.Address,
+	case f.Who != "" && f.Who != e.Key && f.Who != e.Parent && f.Who != e.Token && f.Who != e.Name && f.Who != e.Subject && f.Who != e.Address,
 		f.Bucket != "" && f.Bucket != e.Bucket && (f.BucketID == "" || f.BucketID != e.BucketID) && !strings.HasPrefix(e.Source, f.Bucket+"/"),
 		!strings.HasPrefix(strings.ToLower(e.Operation), strings.ToLower(f.Operation)):
 		return false

@@ -30,6 +30,9 @@ const (
 // Meter counts the requests of one gateway. Count is safe for concurrent use, but Flush and Run
 // must not run concurrently.
 type Meter struct {
+	// AfterFlush, if set before the first Flush, stores other statistics while the disks are awake.
+	AfterFlush func(ctx context.Context, now time.Time) error
+
 	rows metaapi.Rows
 	// ready returns an error until the Meter is allowed to write rows.
 	ready func() error
@@ -156,6 +159,9 @@ func (m *Meter) Flush(ctx context.Context, now time.Time) error {
 			}
 			delete(s.changed, n)
 		}
+	}
+	if m.AfterFlush != nil && m.ready() == nil {
+		return m.AfterFlush(ctx, now)
 	}
 	return nil
 }

@@ -44,6 +44,9 @@ type Request struct {
 
 	// lease is nil unless the request is being served.
 	lease *lease
+
+	// Denial is set by the handler if it denies the request, or a part of it.
+	Denial *Denial
 }
 
 // newRequest copies the parts of a parsed request that handlers need.

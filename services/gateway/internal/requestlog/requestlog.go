@@ -4,16 +4,20 @@
 package requestlog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/trail"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/services/internal/activity"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -37,11 +41,14 @@ type Options struct {
 
 // Recorder records the requests of one gateway. Safe for concurrent use.
 type Recorder struct {
+	Denials activity.Denials
+	Keys    activity.KeyTracker
+
 	o       Options
 	meter   *usage.Meter
 	audit   *audit.Writer
 	buckets *bucketLogs
-	// refusals writes denied configuration changes to the audit log of administrative changes.
+	// refusals writes sign-ins and denied configuration changes to the audit log of administrative changes.
 	refusals *audit.Attempts
 }
 
@@ -55,11 +62,29 @@ func New(o Options) *Recorder {
 	}
 	ready := func() error { return o.View().Cluster.Require(feature.Replicas, "A record of requests") }
 	changes := audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Changes, Targets: o.Targets, Ready: ready, Logger: o.Log})
-	return &Recorder{
+	r := &Recorder{
 		refusals: audit.NewAttempts(changes, refusalLimits, o.Now),
 		o:        o, meter: usage.NewMeter(o.Rows, ready, o.Log), buckets: newBucketLogs(o),
 		audit: audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Requests, Targets: o.Targets, Ready: ready, Logger: o.Log}),
 	}
+	r.meter.AfterFlush = func(ctx context.Context, now time.Time) error { return r.Keys.Flush(ctx, o.Rows, o.View().Key, now) }
+	return r
+}
+
+// KeyUsed implements access.Source.Used.
+func (r *Recorder) KeyUsed(id string, generation int64) { r.Keys.Record(id, generation, r.o.Now()) }
+
+// ObserveDenial adds a request to r.Denials if it was denied.
+func (r *Recorder) ObserveDenial(o *webapi.Outcome) {
+	if o.About.From == nil || o.About.From.Denial == nil {
+		return
+	}
+	e := entryOf(r.o.Now(), o)
+	e.Key = cmp.Or(e.Key, o.About.From.Denial.ClaimedKey)
+	if i := slices.IndexFunc(e.Objects, func(o audit.Object) bool { return o.Error == "AccessDenied" }); i >= 0 {
+		e.Objects = e.Objects[i:]
+	}
+	r.Denials.Add(e)
 }
 
 // Run stores buffered records until ctx ends, and then flushes the rest. Run stores access log
@@ -75,6 +100,10 @@ func (r *Recorder) Run(ctx context.Context, put Put) error {
 
 // Observe records a completed request.
 func (r *Recorder) Observe(o *webapi.Outcome) {
+	r.ObserveDenial(o)
+	if o.Op == "AssumeRoleWithWebIdentity" && o.About.Subject != "" { // sign-ins are audited even if requests are not
+		r.refusals.Add(o.About.Subject, entryOf(r.o.Now(), o))
+	}
 	audited := r.o.Audited == trail.All || r.o.Audited == trail.Writes && o.About.Writes || byAdministrator(&o.About)
 	// Anonymous requests without a bucket come from health checks and scanners, and do not count as
 	// usage.
@@ -140,6 +169,12 @@ func entryOf(began time.Time, o *webapi.Outcome) audit.Entry {
 	}
 	if e.Agent = a.From.Header("User-Agent"); a.Address.IsValid() {
 		e.Address = a.Address.String()
+	}
+	if a.From.Denial != nil {
+		e.Reason = a.From.Denial.Reason
+	}
+	if e.Subject = a.Subject; e.Subject == "" && a.Identity != nil {
+		e.Subject = session.SubjectOf(a.Identity.Token)
 	}
 	if byAdministrator(a) {
 		e.Via = audit.ViaConsole

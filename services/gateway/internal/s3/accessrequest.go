@@ -111,10 +111,19 @@ func anonymousIdentity(headers sigv4.Headers) (*sigv4.Identity, error) {
 		return nil, err
 	}
 	if payload.Signed() {
-		return nil, fail(accessDenied, "")
+		return nil, denied("an anonymous request cannot have a signed body")
 	}
 	return &sigv4.Identity{Payload: payload, PayloadSHA256: sum}, nil
 }
+
+// denied returns a plain AccessDenied error, with a reason for operators.
+func denied(reason string) error { return access.WithReason(fail(accessDenied, ""), reason) }
+
+// Reasons that several operations share.
+const (
+	missingHidden  = "the object does not exist, and only callers with s3:ListBucket get NoSuchKey"
+	notInObjectACL = "no permission, policy or object ACL allows s3:GetObject"
+)
 
 // hidesNoSuchKey reports whether NoSuchKey must be replaced by AccessDenied. S3 hides NoSuchKey
 // from callers without permission to list the bucket; MinIO does not.

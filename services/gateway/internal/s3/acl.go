@@ -159,7 +159,7 @@ func (l acl) checkForBucket(b *catalog.Bucket) error {
 	case l.unsupported:
 		return fail(notImplemented, "Access control lists can only grant READ and WRITE to AllUsers or AuthenticatedUsers, and cannot remove the owner's permissions. For anything else use a policy.")
 	case b.PublicAccessBlock != nil && b.PublicAccessBlock.BlockPublicAcls && (l.grants.Names(setting.Everybody) || l.grants.Names(setting.KeyHolders)):
-		return fail(accessDenied, "")
+		return denied("the public access block (BlockPublicAcls) refuses public ACLs")
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func (a *API) checkOwners(r *request) error {
 		switch expected := r.header(name); {
 		case expected == "" || expected == a.Owner || expected == webapi.Account:
 		case len(expected) == accountIDLen && strings.Trim(expected, "0123456789") == "", len(expected) == len(a.Owner):
-			return fail(accessDenied, "")
+			return denied("the header " + name + " names another owner")
 		default:
 			return fail(invalidOwner, "The value of the expected bucket owner parameter must be an AWS Account ID... [%.64s]", expected)
 		}

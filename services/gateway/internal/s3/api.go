@@ -211,7 +211,7 @@ func (a *API) Fail(r *httpd.Request, p httpd.Problem) *httpd.Response {
 func (a *API) answer(x *exchange, err error) *httpd.Response {
 	e := describe(err)
 	if x.call != nil && x.call.hidesNoSuchKey(e) {
-		e, err = describe(fail(accessDenied, "")), nil
+		e, err = describe(fail(accessDenied, "")), denied(missingHidden)
 	}
 	a.LogFailure(x.ctx, x.req, e, err)
 	if x.call != nil {

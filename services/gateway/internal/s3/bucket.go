@@ -166,7 +166,7 @@ func (a *API) createBucket(c *caller) (*httpd.Response, error) {
 		e.Code = invalidBucketName
 		return nil, e
 	case fault.Is(err, fault.NotFound):
-		return nil, fail(accessDenied, "")
+		return nil, denied("the access key was deleted")
 	case err != nil:
 		return nil, err
 	}

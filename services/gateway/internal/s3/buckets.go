@@ -107,7 +107,7 @@ func (c *caller) visibleBuckets(after string) (iter.Seq[control.Named], error) {
 		})
 	}
 	if len(visible) == 0 && after == "" {
-		return nil, fail(accessDenied, "")
+		return nil, denied("the key has neither s3:ListAllMyBuckets nor access to any bucket")
 	}
 	return slices.Values(visible), nil
 }

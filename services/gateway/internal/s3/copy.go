@@ -100,7 +100,7 @@ func (c *caller) copyTags(in *objects.CopyInput) error {
 	read.MinIOAction, put.MinIOAction = "s3:GetObject", "s3:"+putAction
 	may := c.admission.May(read) && c.admission.May(put)
 	if !may && len(c.original().existingTags()) > 0 {
-		return c.original().withLookupErr(fail(accessDenied, ""))
+		return c.original().withLookupErr(denied("copying tags needs s3:GetObjectTagging on the source and s3:PutObjectTagging on the target"))
 	}
 	if c.original().tagsRead.Load() { // a decision rests on them
 		tags := c.original().existingTags()
@@ -120,7 +120,7 @@ func ofMarker(err error) error {
 // sourceHidden says no more of an object that is not there than who could list it may know.
 func (c *caller) sourceHidden(err error) error {
 	if err != nil && describe(err).Name == noSuchKey.Name && !c.admission.MinIO() && !c.mayLearnMissing(c.original().at) {
-		return fail(accessDenied, "")
+		return denied(missingHidden)
 	}
 	return err
 }

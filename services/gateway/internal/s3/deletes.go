@@ -134,6 +134,7 @@ func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
 		c.batch.add(o.Key, cmp.Or(o.VersionID, done.VersionID), done.Err)
 		if done.Err != nil {
 			e := a.deletionFailed(c, done.Err)
+			a.RecordDenial(c.req, e, done.Err)
 			x.Start("Error")
 			x.Echo("Key", o.Key)
 			x.Optional("VersionId", o.VersionID)

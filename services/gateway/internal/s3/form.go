@@ -133,7 +133,7 @@ func (a *API) verifyFormSignature(fields map[string]string) (*sigv4.Identity, er
 		names = signature2
 	}
 	if !has("policy") || !slices.ContainsFunc(names, has) {
-		return nil, fail(accessDenied, "") // anonymous POST uploads are not supported
+		return nil, denied("anonymous POST uploads are not supported")
 	}
 	for _, name := range names {
 		if !has(name) {

@@ -34,7 +34,7 @@ func (c *call) withLogWriter(change setting.Change) (setting.Change, error) {
 		return change, err
 	}
 	if c.key == nil {
-		return change, fail(accessDenied, "")
+		return change, denied("anonymous requests cannot configure logging")
 	}
 	if err := l.CheckGrantees(c.api.Owner); err != nil {
 		return change, err

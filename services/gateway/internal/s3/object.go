@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
-	"hangar.example/hangar.git/services/gateway/internal/webapi"
 )
 
 // checkLength refuses content of unknown length, and more than may come at once.
@@ -126,7 +125,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 		if reader != nil {
 			err = reader.Close()
 		}
-		return nil, &webapi.Error{Code: accessDenied, Cause: err}
+		return nil, errors.Join(denied(notInObjectACL), err)
 	}
 	if err != nil {
 		return nil, c.readFailed(err, &info)
@@ -204,7 +203,7 @@ func (a *API) checkIfRange(c *call, in *objects.GetInput) error {
 	}
 	info, err := a.Store.Head(c.ctx, in.Location)
 	if c.deniedByObjectACL(&info, err) {
-		return fail(accessDenied, "")
+		return denied(notInObjectACL)
 	}
 	if err != nil {
 		return c.readFailed(err, &info)

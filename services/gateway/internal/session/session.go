@@ -38,6 +38,8 @@ type Grant struct {
 	Generation int64 `json:"generation,omitempty"`
 	// Name is the session name that the client chose.
 	Name string `json:"name,omitempty"`
+	// Subject is the OpenID Connect user to whom the credentials were issued, if any.
+	Subject string `json:"subject,omitempty"`
 	// Expires is truncated to whole seconds.
 	Expires time.Time `json:"expires"`
 	// Policy is the session policy, which restricts the parent's permissions. It may be empty.
@@ -101,6 +103,16 @@ func Read(text string) (*Token, error) {
 		return nil, invalid
 	}
 	return t, nil
+}
+
+// SubjectOf returns Grant.Subject of a token that was verified before, or "" if there is no token.
+func SubjectOf(token string) string {
+	if token != "" {
+		if t, err := Read(token); err == nil {
+			return t.Subject
+		}
+	}
+	return ""
 }
 
 // Verify returns the token's access key id and secret. ok is false if the token was not signed with

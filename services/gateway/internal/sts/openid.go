@@ -3,15 +3,18 @@ package sts
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/sync/singleflight"
 
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/services/internal/access"
 )
 
 var (
@@ -25,99 +28,86 @@ type OpenID struct {
 	// Issuer is the provider's URL, and ClientID is the audience of its tokens. Claim is the name of
 	// the token claim that lists access keys.
 	Issuer, ClientID, Claim string
+	// Now is the clock for the age of signing keys.
+	Now func() time.Time
 
-	mu sync.Mutex
-	// Guarded by mu: the result of discovery, nil until it succeeds, and the error and time of the
-	// last failure.
-	cached  *provider
-	failure error
-	failed  time.Time
+	// cached is the last key set, and failure is the error of the last download, if it failed.
+	cached  atomic.Pointer[keySet]
+	failure atomic.Pointer[error]
+	fetch   singleflight.Group
 }
 
-// provider holds the signing keys and algorithms from OpenID Connect discovery.
-type provider struct {
-	keys       oidc.KeySet
-	algorithms []string
+// Warnings reports why sign-ins fail, if the provider's keys could not be downloaded.
+func (o *OpenID) Warnings() []string {
+	if err := o.failure.Load(); err != nil {
+		return []string{"the last OpenID Connect sign-in failed: " + (*err).Error()}
+	}
+	return nil
 }
 
-// signatures are the accepted signing algorithms, which all use public keys.
-var signatures = []string{
-	oidc.RS256, oidc.RS384, oidc.RS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.EdDSA,
+// keySet returns signing keys that are younger than both the given age and their own limit. Expired
+// keys are not used even while the provider is down, because it may have withdrawn one.
+func (o *OpenID) keySet(ctx context.Context, age time.Duration) (*keySet, error) {
+	if s := o.cached.Load(); s != nil && o.Now().Sub(s.fetched) < min(age, s.maxAge) {
+		return s, nil
+	}
+	_, err, _ := o.fetch.Do("", func() (any, error) {
+		s, err := fetchKeySet(context.WithoutCancel(ctx), o.Issuer, o.Now()) // other callers wait for the result too
+		if err != nil {
+			o.failure.Store(&err)
+			return nil, err
+		}
+		o.cached.Store(s)
+		o.failure.Store(nil)
+		return s, nil
+	})
+	switch {
+	case errors.Is(err, errMisconfigured):
+		return nil, rejected(invalidIdentity, "The OpenID Connect issuer is misconfigured on this server. Its operator finds the details with hangar status.", err)
+	case err != nil:
+		return nil, rejected(providerFails, "", err)
+	}
+	return o.cached.Load(), nil
 }
 
-// loadProvider runs discovery when the first token arrives, so that a gateway can start while the
-// provider is down. Callers that waited for a failed attempt share its error.
-func (o *OpenID) loadProvider(ctx context.Context) (*provider, error) {
-	since := time.Now()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.cached != nil {
-		return o.cached, nil
-	}
-	if o.failed.After(since) {
-		return nil, o.failure
-	}
-	known, err := o.discover(context.WithoutCancel(ctx)) // other callers wait for the result too
-	if err != nil {
-		o.failure, o.failed = &webapi.Error{Code: providerFails, Cause: err}, time.Now()
-		return nil, o.failure
-	}
-	o.cached = known
-	return known, nil
+// rejected returns an error with a message for the client and a cause for operators.
+func rejected(code webapi.Code, message string, cause error) error {
+	return access.WithReason(&webapi.Error{Code: code, Detail: message, Cause: cause}, cause.Error())
 }
 
-func (o *OpenID) discover(ctx context.Context) (*provider, error) {
-	ctx = oidc.ClientContext(ctx, &http.Client{Timeout: providerTimeout, Transport: new(cachingTransport)})
-	p, err := oidc.NewProvider(ctx, o.Issuer)
-	if err != nil {
-		return nil, err
+// verify checks a token's signature, expiry, issuer and audience. Only the holder of a validly
+// signed token learns which claim is wrong.
+func (o *OpenID) verify(ctx context.Context, token string) (id *oidc.IDToken, err error) {
+	for _, age := range []time.Duration{maxKeySetAge, minKeySetAge} { // the provider may have added a key
+		keys, unavailable := o.keySet(ctx, age)
+		if unavailable != nil {
+			return nil, unavailable
+		}
+		config := &oidc.Config{SupportedSigningAlgs: keys.algorithms, SkipClientIDCheck: true, SkipIssuerCheck: true} // both are checked below
+		if id, err = oidc.NewVerifier(o.Issuer, keys, config).Verify(ctx, token); err == nil {
+			break
+		}
+		if _, expired := errors.AsType[*oidc.TokenExpiredError](err); expired {
+			return nil, rejected(expiredIdentity, "", err)
+		}
 	}
-	var about struct {
-		Keys       string   `json:"jwks_uri"`
-		Algorithms []string `json:"id_token_signing_alg_values_supported"`
-	}
-	if err := p.Claims(&about); err != nil {
-		return nil, err
-	}
-	usable := slices.DeleteFunc(about.Algorithms, func(a string) bool { return !slices.Contains(signatures, a) })
-	return &provider{oidc.NewRemoteKeySet(ctx, about.Keys), usable}, nil
-}
-
-// keyLookup verifies the signature of one token. A keyLookup remembers whether the provider was
-// unreachable, which the error of the OIDC verifier does not reveal.
-type keyLookup struct {
-	oidc.KeySet
-	unreachable error
-}
-
-// VerifySignature implements oidc.KeySet.
-func (l *keyLookup) VerifySignature(ctx context.Context, token string) ([]byte, error) {
-	body, err := l.KeySet.VerifySignature(ctx, token)
-	if errors.Is(err, errUnreachable) {
-		l.unreachable = err
-	}
-	return body, err
-}
-
-// verify checks a token's signature, issuer, audience and expiry.
-func (o *OpenID) verify(ctx context.Context, token string) (*oidc.IDToken, error) {
-	p, err := o.loadProvider(ctx)
-	if err != nil {
-		return nil, err
-	}
-	keys := &keyLookup{KeySet: p.keys}
-	id, err := oidc.NewVerifier(o.Issuer, keys, &oidc.Config{ClientID: o.ClientID, SupportedSigningAlgs: p.algorithms}).Verify(ctx, token)
-	if _, expired := errors.AsType[*oidc.TokenExpiredError](err); expired {
-		return nil, &webapi.Error{Code: expiredIdentity, Cause: err}
-	}
-	if keys.unreachable != nil {
-		return nil, &webapi.Error{Code: providerFails, Cause: err}
-	}
-	if err != nil {
-		return nil, &webapi.Error{Code: invalidIdentity, Cause: err}
+	const google = "accounts.google.com" // omits the scheme from the issuer of some tokens
+	switch {
+	case err != nil:
+		return nil, rejected(invalidIdentity, "", err)
+	case id.Issuer != o.Issuer && (id.Issuer != google || o.Issuer != "https://"+google):
+		return nil, rejected(invalidIdentity, "The token's issuer (iss) differs from HANGAR_OIDC_ISSUER.", fmt.Errorf("the token's issuer is %.200q, not %q", id.Issuer, o.Issuer))
+	case !slices.Contains(id.Audience, o.ClientID):
+		return nil, rejected(invalidIdentity, "The token's audience (aud) does not include HANGAR_OIDC_CLIENT_ID. Send the ID token, or add an audience mapper at the provider.",
+			fmt.Errorf("the token's audience is %.200q, not %q", id.Audience, o.ClientID))
+	case len(id.Subject) > maxSubjectBytes:
+		return nil, webapi.Fail(invalidIdentity, "The token's subject (sub) has more than %d bytes.", maxSubjectBytes)
 	}
 	return id, nil
 }
+
+// maxSubjectBytes is the limit in OpenID Connect Core, section 2.
+const maxSubjectBytes = 255
 
 // Keys implements Provider.
 func (o *OpenID) Keys(ctx context.Context, token string) (keys []string, subject string, err error) {
@@ -140,7 +130,7 @@ func (o *OpenID) Keys(ctx context.Context, token string) (keys []string, subject
 		}
 	}
 	if len(keys) == 0 {
-		return nil, "", webapi.Fail(accessDenied, "The web identity token names no access key: its claim %q is missing or empty.", o.Claim)
+		return nil, id.Subject, webapi.Fail(accessDenied, "The web identity token names no access key: its claim %q is missing or empty.", o.Claim)
 	}
 	return keys, id.Subject, nil
 }

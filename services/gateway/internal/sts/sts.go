@@ -135,13 +135,15 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 		out.Op, out.About.Writes = actions[i], actions[i] != "GetCallerIdentity"
 	}
 	if form.Get("Action") == "AssumeRoleWithWebIdentity" {
-		return s.assumeWithWebIdentity(ctx, r, form)
+		return s.assumeWithWebIdentity(ctx, r, form, &out.About)
 	}
 	k, held, err := s.caller(ctx, r, body)
 	if err != nil {
 		return nil, err
 	}
-	out.About.Key, out.About.Identity = k, &sigv4.Identity{KeyID: k.ID}
+	if s.authenticated(&out.About, k); held != nil {
+		out.About.Subject = held.Subject
+	}
 	switch action := form.Get("Action"); action {
 	case "AssumeRole":
 		return s.assumeRole(r, form, k, held)
@@ -151,6 +153,13 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 		return callerIdentity{Namespace: namespace, ARN: arnOf(k, held), Account: account, UserID: k.ID, RequestID: r.ID}, nil
 	default:
 		return nil, webapi.Fail(invalidAction, "Could not find operation %.64s for version %.16s", action, form.Get("Version"))
+	}
+}
+
+// authenticated records that a request uses the access key k.
+func (s *Service) authenticated(about *webapi.About, k *catalog.Key) {
+	if about.Key, about.Identity = k, (&sigv4.Identity{KeyID: k.ID}); s.Used != nil {
+		s.Used(k.ID, k.Generation())
 	}
 }
 
@@ -244,7 +253,7 @@ func (s *Service) assumeRole(r *httpd.Request, form url.Values, k *catalog.Key, 
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.issue(form, k, held, name, roleLifetime)
+	c, err := s.issue(form, k, held, session.Grant{Name: name}, roleLifetime)
 	if err != nil {
 		return nil, err
 	}
@@ -256,14 +265,14 @@ func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *catalog.Key
 		return nil, webapi.Fail(accessDenied, "Cannot call GetSessionToken with session credentials")
 	}
 	form.Del("Policy")
-	c, err := s.issue(form, k, nil, "", sessionLifetime)
+	c, err := s.issue(form, k, nil, session.Grant{}, sessionLifetime)
 	if err != nil {
 		return nil, err
 	}
 	return sessionToken{Namespace: namespace, Credentials: c, RequestID: r.ID}, nil
 }
 
-func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, form url.Values) (any, error) {
+func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, form url.Values, about *webapi.About) (any, error) {
 	if s.Provider == nil {
 		return nil, webapi.Fail(accessDenied, "No identity provider is set here: see HANGAR_OIDC_ISSUER.")
 	}
@@ -272,14 +281,15 @@ func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, f
 		return nil, err
 	}
 	keys, subject, err := s.Provider.Keys(ctx, form.Get("WebIdentityToken"))
-	if err != nil {
+	if about.Subject = subject; err != nil {
 		return nil, err
 	}
 	k, err := s.chooseKey(keys, form.Get("RoleArn"))
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.issue(form, k, nil, name, roleLifetime)
+	s.authenticated(about, k)
+	c, err := s.issue(form, k, nil, session.Grant{Name: name, Subject: subject}, roleLifetime)
 	if err != nil {
 		return nil, err
 	}
@@ -328,7 +338,7 @@ func sessionName(form url.Values, otherwise string) (string, error) {
 // session expire with that session, and have no more permissions than it has. A duration above the
 // maximum is shortened instead of rejected, because MinIO's clients ask for a week. The response
 // states the real expiry.
-func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, name string, last lifetime) (c credentials, err error) {
+func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g session.Grant, last lifetime) (c credentials, err error) {
 	seconds := last.normal
 	if text := form.Get("DurationSeconds"); text != "" {
 		if seconds, err = strconv.Atoi(text); err != nil || seconds < minSeconds {
@@ -336,7 +346,7 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, na
 		}
 		seconds = min(seconds, last.most)
 	}
-	g := session.Grant{Parent: k.ID, Generation: k.Generation(), Name: name, Expires: s.Now().Add(time.Duration(seconds) * time.Second), Policy: form.Get("Policy")}
+	g.Parent, g.Generation, g.Expires, g.Policy = k.ID, k.Generation(), s.Now().Add(time.Duration(seconds)*time.Second), form.Get("Policy")
 	if utf8.RuneCountInString(g.Policy) > maxPolicy {
 		return c, webapi.Fail(policyTooBig, "A session's policy has at most %d characters", maxPolicy)
 	}
@@ -353,7 +363,7 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, na
 		}
 	}
 	if held != nil {
-		if held.Policy != "" {
+		if g.Subject = held.Subject; held.Policy != "" {
 			return c, webapi.Fail(accessDenied, "Credentials with a session policy cannot be used to obtain other credentials")
 		}
 		if held.Expires.Before(g.Expires) {

@@ -10,11 +10,12 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
 // Account is the AWS account id that Hangar reports for all resources.
-const Account = "000000000000"
+const Account = access.Account
 
 // Facts holds the values of the policy condition keys that all APIs share.
 type Facts struct {
@@ -117,17 +118,11 @@ func (f *Facts) Of(key string) []string {
 		}
 	case "s3:x-amz-content-sha256":
 		return []string{f.contentSHA256()}
-	case "aws:principaltype":
-		if f.keyID == "" {
-			return []string{"Anonymous"}
-		}
-		return []string{"User"}
-	case "aws:username", "aws:userid", "aws:principalarn":
-		return f.principal(key)
 	case "s3:signatureversion", "s3:signatureage", "s3:authtype":
 		return f.signature(key)
 	}
-	return nil
+	values, _ := access.PrincipalFact(f.keyID, key)
+	return values
 }
 
 // contentSHA256 returns the x-amz-content-sha256 value that describes how the body is really
@@ -152,18 +147,6 @@ func (f *Facts) header(name string) []string {
 		return []string{value}
 	}
 	return nil
-}
-
-// principal returns the values of the condition keys that identify the caller. These keys are
-// absent for anonymous requests.
-func (f *Facts) principal(key string) []string {
-	switch {
-	case f.keyID == "":
-		return nil
-	case key == "aws:principalarn":
-		return []string{"arn:aws:iam::" + Account + ":user/" + f.keyID}
-	}
-	return []string{f.keyID}
 }
 
 // signature returns the values of the condition keys that describe the request's signature.

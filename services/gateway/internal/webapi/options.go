@@ -60,6 +60,8 @@ type Options struct {
 	TraceNames bool
 	// Observe, when set, is told of each request once its response was sent.
 	Observe func(Outcome)
+	// Used is the same as in access.Source.
+	Used func(keyID string, generation int64)
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 
@@ -134,15 +136,22 @@ func (o *Options) former(keyID string) string {
 
 // readSession verifies a session token, and returns the secret from which it was derived.
 func (o *Options) readSession(token string) (*session.Token, catalog.Secret, error) {
-	if t, err := session.Read(token); err == nil {
-		// A service account has no sessions: its holder could forge one without its limits.
-		if parent, err := access.Key(o.View(), t.Parent, o.Now()); err == nil && parent.Parent == "" {
-			if origin, ok := t.Origin(parent, o.Now()); ok {
-				return t, origin, nil
-			}
-		}
+	invalid := func(reason string) (*session.Token, catalog.Secret, error) {
+		return nil, catalog.Secret{}, access.WithReason(fault.Wrap(fault.Invalid, sigv4.ErrInvalidToken, ""), reason)
 	}
-	return nil, catalog.Secret{}, fault.Wrap(fault.Invalid, sigv4.ErrInvalidToken, "")
+	t, err := session.Read(token)
+	if err != nil {
+		return invalid("the session token is malformed")
+	}
+	parent, err := access.Key(o.View(), t.Parent, o.Now())
+	if err != nil {
+		return invalid("temporary credentials: " + access.Reason(err))
+	}
+	// A service account has no sessions: its holder could forge one without its limits.
+	if origin, ok := t.Origin(parent, o.Now()); ok && parent.Parent == "" {
+		return t, origin, nil
+	}
+	return invalid("the session token is not signed with a valid secret of the access key " + parent.ID)
 }
 
 // Who turns who signed a request into who asks. What a session may do at most stands in
@@ -190,7 +199,7 @@ func (o *Options) limit(parent *catalog.Key, text string) (*policy.Document, err
 
 // Source is where admissions of requests come from.
 func (o *Options) Source() access.Source {
-	return access.Source{View: o.View, Await: o.Await, Fresh: o.Fresh}
+	return access.Source{View: o.View, Await: o.Await, Fresh: o.Fresh, Used: o.Used}
 }
 
 // Identify has verify find out who signed a request, and does so again by newer
@@ -217,6 +226,9 @@ func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, er
 		!errors.Is(err, context.Canceled) && !fault.Is(err, fault.Canceled) && !errors.Is(err, fairshare.ErrOverShare) {
 		level = slog.LevelError
 	}
-	o.Log.Log(ctx, level, "request failed", "request", r.ID, "method", r.Method,
-		"code", e.Name, "status", e.Status, "remote", r.Remote, "error", err)
+	attrs := []any{"request", r.ID, "method", r.Method, "code", e.Name, "status", e.Status, "remote", r.Remote, "error", err}
+	if o.RecordDenial(r, e, err); r.Denial != nil {
+		attrs = append(attrs, "reason", r.Denial.Reason)
+	}
+	o.Log.Log(ctx, level, "request failed", attrs...)
 }

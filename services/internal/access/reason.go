@@ -1,0 +1,107 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/policy"
+)
+
+// Mechanism is a way to allow or deny access. The values appear in the Admin API.
+type Mechanism string
+
+// The mechanisms.
+const (
+	Permission     Mechanism = "bucket permission"
+	TokenScope     Mechanism = "token scope"
+	KeyPolicy      Mechanism = "key policy"
+	AttachedPolicy Mechanism = "attached policy"
+	SessionPolicy  Mechanism = "session or service account policy"
+	BucketPolicy   Mechanism = "bucket policy"
+	BucketACL      Mechanism = "bucket ACL"
+	ObjectACL      Mechanism = "object ACL"
+	Website        Mechanism = "website"
+)
+
+// Rule is a grant or a policy statement that decides a request.
+type Rule struct {
+	Mechanism Mechanism
+	Statement policy.Statement
+}
+
+func (r Rule) String() string {
+	if r.Statement == (policy.Statement{}) {
+		return string(r.Mechanism)
+	}
+	return fmt.Sprintf("%s, %s", r.Mechanism, r.Statement)
+}
+
+// The causes of a refusal.
+const (
+	explicitDeny   = "explicit Deny"
+	notGranted     = "no permission, policy or ACL allows it"
+	outsideLimit   = "the session or service account policy does not allow it"
+	needsOwner     = "only the owner permission or an attached policy can allow changes to a bucket"
+	policyBlocked  = "the public access block (RestrictPublicBuckets) overrides the public bucket policy"
+	websiteBlocked = "the public access block (RestrictPublicBuckets) turns off the website"
+	aclIgnored     = "the bucket ACL is ignored, because of the public access block or because ACLs are off"
+)
+
+// refusal is the reason why an action is denied. The action is allowed if cause is empty.
+type refusal struct {
+	action, cause string
+	rule          Rule // set for explicitDeny
+}
+
+func (r refusal) refused() bool  { return r.cause != "" }
+func (r refusal) explicit() bool { return r.cause == explicitDeny }
+
+var errDenied = fault.New(fault.Denied, "Access Denied")
+
+func (r refusal) asError(k *catalog.Key) error {
+	who := "anonymous"
+	if k != nil {
+		who = k.ID
+	}
+	return &Denial{error: errDenied, Cause: r.action + " is denied for " + who + ": " + r.cause, Rule: r.rule}
+}
+
+// Denial is an error with a reason for operators. The reason is not part of the error's text, so
+// it cannot reach a client by accident.
+type Denial struct {
+	error
+	Cause string
+	// Rule is the Deny statement that applied, if any.
+	Rule Rule
+}
+
+func (d *Denial) Unwrap() error { return d.error }
+
+// WithReason wraps err in a Denial.
+func WithReason(err error, reason string) error { return &Denial{error: err, Cause: reason} }
+
+// Reason returns the reason of the Denial in err, or "" if there is none.
+func Reason(err error) string {
+	d, ok := errors.AsType[*Denial](err)
+	switch {
+	case !ok:
+		return ""
+	case d.Rule == Rule{}:
+		return d.Cause
+	}
+	return d.Cause + " in " + d.Rule.String()
+}
+
+// unusableKey says why the key k with the given id cannot be used. k is nil for an unknown id.
+func unusableKey(id string, k *catalog.Key) string {
+	switch {
+	case k == nil: // the id is shortened because clients sometimes send their secret in its place
+		return fmt.Sprintf("the access key that begins with %q does not exist", id[:min(len(id)/2, 10)])
+	case k.Disabled():
+		return "the access key " + id + " is disabled"
+	}
+	return "the access key " + id + " expired at " + k.Expiration.UTC().Format(time.RFC3339)
+}

@@ -1,0 +1,90 @@
+package access
+
+import (
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/policy"
+)
+
+// Simulation evaluates hypothetical requests of one caller with the code that decides real ones.
+type Simulation struct {
+	View Directory
+	// Key is the access key whose permissions apply, or nil for anonymous requests.
+	Key   *catalog.Key
+	limit *policy.Document
+}
+
+// Simulate returns the Simulation for an access key or a service account. Errors: those of Key.
+func Simulate(v Directory, keyID string, now time.Time) (Simulation, error) {
+	who := Who{KeyID: keyID}
+	if k := lookup(v, keyID); k != nil && k.Parent != "" {
+		who = Who{KeyID: k.Parent, Child: Child{k.ID, k.Secret}}
+	}
+	s, err := who.standing(v, now)
+	return Simulation{v, s.key, s.limit}, err
+}
+
+// KeyID returns the id of s.Key, or "" for anonymous requests.
+func (s Simulation) KeyID() string {
+	if s.Key == nil {
+		return ""
+	}
+	return s.Key.ID
+}
+
+// Check returns the rules that allow a request. Errors: those of Bucket.
+func (s Simulation) Check(ask Ask) (rules []Rule, err error) {
+	if ask.allowedBy = &rules; ask.Need != Known {
+		_, err = Bucket(s.View, s.Key, s.limit, &ask)
+		return rules, err
+	}
+	r := policy.Request{Action: ask.Action, Principal: s.KeyID(), Facts: ask.Facts}
+	if ask.Bucket != "" {
+		r.Buckets = []string{ask.Bucket}
+	}
+	why := decideService(s.Key, s.limit, &ask, &r)
+	if !why.refused() && ask.Action == "s3:CreateBucket" && !MayCreateBucket(s.Key, ask.Bucket) {
+		why.cause = "the key may not create buckets"
+	}
+	if why.action = ask.Action; why.refused() {
+		return nil, why.asError(s.Key)
+	}
+	return rules, nil
+}
+
+// MayCreateBucket is the admin service's check of a CreateBucket request that a gateway has allowed.
+func MayCreateBucket(k *catalog.Key, name string) bool {
+	return k.AllowCreateBucket || k.Confirms([]string{name}, "s3:CreateBucket")
+}
+
+// Prefixes returns the sorted object key prefixes at which the caller's access to b can change.
+// The first is "". The result is empty if no mechanism concerns both the caller and the bucket.
+func (s Simulation) Prefixes(b *catalog.Bucket, facts func(string) []string) []string {
+	r := policyRequest(b, s.Key, new(Ask), &Act{Facts: facts}, namesOf(s.View, b, s.Key, s.limit, b.ID.String()))
+	all := append(b.Policy.Prefixes(r), s.limit.Prefixes(r)...)
+	if s.Key != nil {
+		all = append(all, s.Key.Policy.Prefixes(r)...)
+	}
+	anyAct := &Act{Need: Any}
+	if len(all) == 0 && decideWithoutPolicies(s.View, b, s.Key, &Ask{Site: s.Key == nil, Listed: true}, anyAct).refused() && (s.Key == nil || s.Key.Token == nil) {
+		return nil
+	}
+	all = append(all, "")
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Rules returns the rules that possibly or certainly allow an action below one of the prefixes from
+// Simulation.Prefixes.
+func (s Simulation) Rules(b *catalog.Bucket, a Action, prefix string, facts func(string) []string, bound policy.Bound) (rules []Rule) {
+	ask := Ask{
+		Bucket: b.ID.String(), Need: a.Need, Action: a.Name, Key: prefix, Facts: facts, bound: bound, keyIsPrefix: a.OnObject, allowedBy: &rules,
+		Site: s.Key == nil && a.Name == "s3:GetObject", Listed: a.ByObjectACL() && bound == policy.Possibly,
+	}
+	if s.Key == nil && a.Signed() || decide(s.View, b, s.Key, s.limit, &ask).refused() {
+		return nil
+	}
+	return rules
+}
