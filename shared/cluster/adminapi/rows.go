@@ -48,6 +48,27 @@ type (
 		Revive bool `json:"revive,omitempty"`
 		// Settings applies the bucket settings from the backup to buckets that already exist.
 		Settings bool `json:"settings,omitempty"`
+		// More means that the export continues after the last of these records.
+		More bool `json:"more,omitempty"`
+		// Restores accompanies the last page of a paginated export.
+		Restores *Restores `json:"restores,omitempty"`
+	}
+	// Restores is a cluster's record of the restores into it.
+	Restores struct {
+		// Unfinished lists the restores that are running, were interrupted, or have left data behind.
+		Unfinished []Restore `json:"unfinished,omitempty"`
+		// From is the id of the last other cluster whose whole backup was restored.
+		From string `json:"from,omitempty"`
+	}
+	// Restore identifies a backup by its cluster and number, and the part of it that is restored.
+	Restore struct {
+		Cluster string `json:"cluster"`
+		Backup  int    `json:"backup"`
+		// Source is the location of the backup.
+		Source string `json:"source"`
+		// Bucket is the id of a bucket, or empty for the whole store.
+		Bucket string `json:"bucket,omitempty"`
+		Prefix string `json:"prefix,omitempty"`
 	}
 	// ImportedRecords is the result of importing ControlRecords.
 	ImportedRecords struct {
@@ -59,6 +80,9 @@ type (
 		Kept []KeptRecord `json:"kept,omitempty"`
 		// MissingKey says which root key the cluster needs to decrypt the secrets in the records.
 		MissingKey string `json:"missingKey,omitempty"`
+		// Replaced names the empty buckets from the cluster's configuration that were deleted, so that
+		// the backup's buckets could have their names.
+		Replaced []string `json:"replaced,omitempty"`
 	}
 	// KeptRecord describes an existing record that differs from the backup in the listed Fields. If
 	// applying the backup's settings failed, the field Why holds the error.
@@ -112,6 +136,8 @@ type (
 		Obstacle Outcome `json:"obstacle,omitempty"`
 		// MissingKey says which root key the cluster needs to decrypt the backup's copy.
 		MissingKey string `json:"missingKey,omitempty"`
+		// Expiring is true if the bucket's lifecycle rules are about to delete the version.
+		Expiring bool `json:"expiring,omitempty"`
 	}
 
 	// RowsImport is the request to write rows of a backup.
@@ -121,6 +147,10 @@ type (
 		Overwrite bool `json:"overwrite,omitempty"`
 		// Notice is sent before the first row of a restore, and after the last.
 		Notice *RestoreNotice `json:"notice,omitempty"`
+		// Begin adds a restore to Restores.Unfinished. Finish removes it, and the restores of parts of
+		// the same data.
+		Begin  *Restore `json:"begin,omitempty"`
+		Finish *Restore `json:"finish,omitempty"`
 	}
 	// RestoreNotice requests a comparison of the restored buckets with their replication targets. The
 	// notice at the end of a restore also starts the encryption of restored plaintext objects.
@@ -133,6 +163,8 @@ type (
 	// ImportedRows holds the outcome for each row of a RowsImport.
 	ImportedRows struct {
 		Outcomes []Outcome `json:"outcomes"`
+		// Unnamed lists the buckets of a RestoreNotice that have no global or local alias.
+		Unnamed []object.BucketID `json:"unnamed,omitempty"`
 	}
 
 	// BlocksReference asks to add a manifest's reference to blocks that the cluster may still have.

@@ -44,6 +44,12 @@ func (s *Store) defaults(ctx context.Context) (Defaults, error) {
 	return *d, err
 }
 
+// IsDefaultBucket reports whether the Defaults record lists a global alias.
+func (s *Store) IsDefaultBucket(ctx context.Context, name string) (bool, error) {
+	d, err := s.defaults(ctx)
+	return slices.Contains(d.Buckets, name), err
+}
+
 // DefaultKeys returns the ids of the access keys in the Defaults record.
 func (s *Store) DefaultKeys(ctx context.Context) ([]string, error) {
 	d, err := s.defaults(ctx)

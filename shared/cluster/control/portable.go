@@ -137,6 +137,17 @@ func (s *Store) Adopt(ctx context.Context, records []Record, revive bool) (out A
 	return out, nil
 }
 
+// Stages groups records by kind. A caller that splits records over several calls of Adopt imports
+// the groups in order. Records of an unknown kind, which Adopt refuses, come first.
+func Stages(records []Record) [][]Record {
+	stages := make([][]Record, 1+len(portable))
+	for _, r := range records {
+		i := 1 + rank(r.Key)
+		stages[i] = append(stages[i], r)
+	}
+	return stages
+}
+
 // rank returns the position of a record's kind in the list `portable`, or -1.
 func rank(key string) int {
 	kind, _ := kindAndName(key)

@@ -134,7 +134,7 @@ func (b *Bucket) writeOnTop(ctx context.Context, key string, write func() (onTop
 			}
 		}
 		onTop, err := write()
-		tooSoon := err == nil && !onTop || Status(err) == http.StatusTooManyRequests
+		tooSoon := err == nil && !onTop || Status(err) == http.StatusTooManyRequests && asError(err).retryAfter <= writeInterval
 		if tooSoon {
 			b.learn(QuickWrites, false)
 		}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -22,7 +23,9 @@ type Error struct {
 	region string
 	// hangar is true if the response came from a Hangar server.
 	hangar bool
-	cause  error
+	// retryAfter is the pause that the response asks for.
+	retryAfter time.Duration
+	cause      error
 }
 
 // Error describes the failure, and refers to the store as the target of a copy. See also Text.
@@ -84,7 +87,7 @@ func parseError(status int, h http.Header, body []byte) *Error {
 	if xml.Unmarshal(body, &said) != nil || said.Code == "" { // the response to a HEAD, or a proxy's page
 		said.Code, said.Message = strings.ReplaceAll(http.StatusText(status), " ", ""), ""
 	}
-	e := &Error{Status: status, Code: printable(said.Code), Message: printable(said.Message), hangar: fromHangar(h)}
+	e := &Error{Status: status, Code: printable(said.Code), Message: printable(said.Message), hangar: fromHangar(h), retryAfter: parseRetryAfter(h)}
 	if !slices.Contains(regionCodes, e.Code) && status != http.StatusMovedPermanently && (status != http.StatusBadRequest || len(body) > 0) {
 		return e
 	}

@@ -1,0 +1,51 @@
+package control
+
+import (
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/setting"
+)
+
+// Level returns the feature level that a cluster needs to import the record.
+func (r Record) Level() feature.Level {
+	if e, ok := plainEnvelope(r.Value); ok {
+		return e.Format
+	}
+	return levelOf(r.Value)
+}
+
+// DowngradeBucket returns the record of a bucket without the settings that need more than the given
+// feature level, and the names of these settings.
+func DowngradeBucket(r Record, level feature.Level) (_ Record, removed []string, err error) {
+	b, err := DecodeBucket(r)
+	if err != nil {
+		return r, nil, err
+	}
+	var changes []setting.Change
+	for _, kind := range setting.Kinds() {
+		change, err := setting.Of(kind.About().Name, kind.Value(&b.Settings))
+		if err == nil {
+			change, err = change.Canonical()
+		}
+		if err != nil {
+			return r, nil, err
+		}
+		if kind.Value(&b.Settings) == nil {
+			continue
+		}
+		if needs, _, err := change.Needs(); err != nil || needs > level {
+			removed = append(removed, change.Name)
+		} else {
+			changes = append(changes, change)
+		}
+	}
+	hadPolicy := b.Policy != nil
+	b.Settings = setting.Settings{}
+	if err := b.Apply(changes...); err != nil {
+		return r, nil, err
+	}
+	if hadPolicy && b.Policy == nil { // its Deny statements no longer limit the keys
+		b.Keys, removed = nil, append(removed, "permissions of keys")
+	}
+	r.Value, err = encodeRecord(b)
+	return r, removed, err
+}
