@@ -8,6 +8,7 @@ import { notifications } from './events.js';
 import { browse, bucketPage, mayReadFiles } from './list.js';
 import { settings, documents, setting, open } from './settings.js';
 import { create as createKey, newKey, secret, label, rights } from './keys.js';
+import { shell } from './text.js';
 
 export default async function buckets(place, parts, me) {
   if (parts[0] && (parts[1] === 'files' || me.kind === 'key')) {
@@ -98,9 +99,9 @@ async function create() {
   const keys = may('ListKeys') && may('AllowBucketKey') ? await get('ListKeys') : [];
   const v = await form('New bucket', [nameField,
     may('CreateKey') && may('AllowBucketKey') && ['make', 'Create a key for the bucket', { type: 'checkbox' }, 'The key gets the name of the bucket. The secret key is shown next.'],
-    keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write, and to change settings.'],
+    keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write. Without Object Lock, also to change settings.'],
     ['versioning', 'Versioning', { type: 'checkbox' }, 'Overwritten and deleted files can be restored.'],
-    ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'Also stops ransomware. Empty for no lock.'],
+    ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'The keys from this dialog cannot delete locked versions, so ransomware that steals them cannot either. Administrators and keys with the owner permission can. Empty for no lock.'],
     ['public', 'Public', { type: 'checkbox' }, 'Anyone can read files by their address, without a key.'],
     ['quota', 'Quota', { reads: size, placeholder: '500GB' }, 'Empty for no limit.'],
   ], 'Create', async (values) => ({ ...values, bucket: await post('CreateBucket', { globalAlias: values.name }) }));
@@ -115,7 +116,7 @@ async function create() {
   try {
     if (Object.keys(chosen).length) await post('UpdateBucket', { settings: chosen }, { id });
     const made = v.make && await post('CreateKey', { name: v.name });
-    for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: everything });
+    for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: { ...everything, owner: !v.lock } });
     if (made) await secret(made, v.name);
     note(['Bucket ', named(v.name), ' created.']);
   } catch (e) {
@@ -145,7 +146,7 @@ async function grant(b, again) {
   const keys = (await get('ListKeys')).filter((k) => !k.expired);
   if (keys.length === 0) { await confirm('There is no key yet', ['Choose New key to create a key.'], 'OK'); return; }
   await form('Grant access', [['key', 'Key', keys.map((k) => [k.id, label(k, keys)])], ['read', 'Read', { type: 'checkbox', checked: true }, 'List and download.'],
-    ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'], ['owner', 'Owner', { type: 'checkbox' }, 'Change settings, and delete the bucket.']], 'Grant', async (v) => {
+    ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'], ['owner', 'Owner', { type: 'checkbox' }, 'Change settings, delete the bucket, and bypass Object Lock in governance mode.']], 'Grant', async (v) => {
     await post('AllowBucketKey', { bucketId: b.id, accessKeyId: v.key, permissions: { read: v.read, write: v.write, owner: v.owner } });
     note(['Access for ', named(keys.find((k) => k.id === v.key)?.name || v.key), ' granted.']);
     again();
@@ -213,6 +214,6 @@ function called(b, id, me, again) {
     await attempt(async () => { await post('DeleteBucket', undefined, { id }); go('buckets'); }, ['Bucket ', named(nameOf(b)), ' deleted.']);
   };
   return el('section', { class: 'card' }, el('h2', {}, 'Names and address'), el('dl', { class: 'facts' }, el('dt', {}, 'Aliases'), el('dd', {}, b.globalAliases.join(', ') || 'no global alias'), el('dt', {}, 'Address'), el('dd', {}, `${me.s3}/${nameOf(b)}`), el('dt', {}, 'ID'), el('dd', {}, b.id), el('dt', {}, 'Created'), el('dd', {}, ago(b.created))),
-    el('div', { class: 'row' }, copy(`aws --endpoint-url ${me.s3} s3 ls s3://${nameOf(b)}/`, 'Copy an aws command'), may('AddBucketAlias') && el('button', { onclick: add }, 'Add an alias'), may('RemoveBucketAlias') && b.globalAliases.length > 1 && el('button', { onclick: remove }, 'Remove an alias'),
+    el('div', { class: 'row' }, copy(shell`aws --endpoint-url ${me.s3} s3 ls s3://${nameOf(b)}/`, 'Copy an aws command'), may('AddBucketAlias') && el('button', { onclick: add }, 'Add an alias'), may('RemoveBucketAlias') && b.globalAliases.length > 1 && el('button', { onclick: remove }, 'Remove an alias'),
       may('CleanupIncompleteUploads') && b.unfinishedUploads > 0 && el('button', { onclick: drop }, 'Delete incomplete uploads'), may('DeleteBucket') && el('button', { class: 'danger end', onclick: end }, 'Delete bucket')));
 }

@@ -54,6 +54,7 @@ async function editDefault(b, name, status, again) {
   const usable = status.keys.filter((k) => k.name && !k.retired && !k.missing).map((k) => k.name);
   const choices = [...new Set(['', ...usable, keyOf(now)])].map((k) => [k, k ? namedKey(k) : rootKey, k === keyOf(now)]);
   await form('Default encryption of ' + name, [['key', 'Encrypt new objects by', choices, 'Applies to uploads that ask for no encryption of their own. Existing objects keep their key.']], 'Save', async ({ key }) => {
+    if (key === keyOf(now)) return;
     await post('UpdateBucket', { settings: { encryption: { ...now, algorithm: key ? kms : 'AES256', key: key || undefined } } }, { id: b.id });
     note(['Default encryption of ', named(name), ' changed.']);
     again();

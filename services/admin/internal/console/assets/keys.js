@@ -4,6 +4,7 @@ import { go, link, may, me } from './app.js';
 import { icon } from './chart.js';
 import { browse, bucketPage } from './list.js';
 import { policyFolder } from './settings.js';
+import { shell } from './text.js';
 
 export default (place, parts) => parts[0] ? one(place, parts[0]) : list(place);
 
@@ -82,18 +83,15 @@ export async function create(given) {
   return k;
 }
 
-// quoted is a word of a shell.
-const quoted = (text) => /[^\w/:.-]/.test(text) ? `'${text.replaceAll("'", "'\\''")}'` : text;
-
 // secret shows a new key, this once, as the programs that people use want it.
 export async function secret(k, bucket = 'BUCKET', within = '') {
   const { accessKeyId: id, secretAccessKey: key } = k;
-  const variables = `export AWS_ACCESS_KEY_ID=${id} AWS_SECRET_ACCESS_KEY=${key} AWS_DEFAULT_REGION=${me.region}`;
+  const variables = shell`export AWS_ACCESS_KEY_ID=${id} AWS_SECRET_ACCESS_KEY=${key} AWS_DEFAULT_REGION=${me.region}`;
   const shown = [
     ['Any S3 client', `Endpoint    ${me.s3}\nRegion      ${me.region}\nAccess key  ${id}\nSecret key  ${key}`],
-    ['aws command line', `${variables}\naws --endpoint-url ${me.s3} s3 ls ${quoted(`s3://${bucket}/${within}`)}`],
-    ['rclone', `rclone config create hangar s3 provider=Other endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${key}\nrclone copy photos/ ${quoted(`hangar:${bucket}/${within}photos`)}`],
-    ['restic', `${variables}\nrestic -r ${quoted(`s3:${me.s3}/${bucket}/${within}backup`)} init`],
+    ['aws command line', variables + shell`\naws --endpoint-url ${me.s3} s3 ls ${`s3://${bucket}/${within}`}`],
+    ['rclone', shell`rclone config create hangar s3 provider=Other endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${key}\nrclone copy photos/ ${`hangar:${bucket}/${within}photos`}`],
+    ['restic', variables + shell`\nrestic -r ${`s3:${me.s3}/${bucket}/${within}backup`} init`],
   ];
   await dialog('Copy the secret key: it is shown only once', (close) => [shown.map(([title, text]) => el('section', {}, el('div', { class: 'row' }, el('h3', {}, title), el('span', { class: 'end' }, copy(text))), el('pre', { tabindex: 0 }, text))),
     el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))], true);
@@ -105,10 +103,15 @@ async function one(place, id) {
   const name = nameOf(k);
   const update = async (body) => { await post('UpdateKey', body, { id }); note(['Key ', named(body.name || name), ' changed.']); again(); };
   const rename = () => form('Rename the key', [['name', 'Name', { required: true, value: k.name }]], 'Rename', (v) => update({ name: v.name }));
-  const expire = () => form('Expiry', [['days', 'Days from now', { type: 'number', min: 1 }, 'Empty: the key never expires.']], 'Save', (v) => update(v.days ? { expiration: until(v.days) } : { neverExpires: true }));
+  const daysLeft = k.expiration ? String(Math.max(0, Math.ceil((new Date(k.expiration) - Date.now()) / 864e5))) : '';
+  const expire = () => form('Expiry', [['days', 'Days from now', { type: 'number', min: 0, value: daysLeft }, 'Empty: the key never expires.']], 'Save',
+    (v) => v.days === daysLeft || update(v.days ? { expiration: until(v.days) } : { neverExpires: true }));
+  const endOldSecret = async () => {
+    if (await confirm('Revoke the old secret?', ['Clients that still use it are refused at once.'], 'Revoke', true) && await attempt(() => post('EndOldSecret', undefined, { id }), 'Old secret revoked.')) again();
+  };
   const renew = async () => {
-    if (!await confirm('Rotate the secret?', ['The old secret stays valid for a week. Give clients the new secret within that week.'], 'Rotate')) return;
-    const renewed = await attempt(() => post('RenewKey', {}, { id }));
+    const renewed = await form('Rotate the secret', [['keep', 'The old secret', [[7 * 86400, 'stays valid for a week'], [86400, 'stays valid for a day'], [0, 'is revoked now, because it has leaked']],
+      'Give clients the new secret before the old one ends. Service accounts of the key keep their own secrets.']], 'Rotate', (v) => post('RenewKey', { keepSeconds: Number(v.keep) }, { id }));
     if (renewed) { await secret(renewed, usable(k)[0] && bucketName(usable(k)[0])); again(); }
   };
   const end = async () => { if (await remove(id, name)) go('keys'); };
@@ -119,6 +122,6 @@ async function one(place, id) {
       el('dt', {}, 'May create buckets'), el('dd', {}, creates ? 'yes' : 'no'), el('dt', {}, 'Created'), el('dd', {}, ago(k.created))),
     k.policy && el('details', {}, el('summary', {}, 'Policy'), el('pre', { tabindex: 0 }, JSON.stringify(k.policy, null, 2))),
     el('div', { class: 'row' }, may('UpdateKey') && [el('button', { onclick: rename }, 'Rename'), el('button', { onclick: expire }, 'Set expiry'), el('button', { onclick: () => attempt(() => update(creates ? { deny: { createBucket: true } } : { allow: { createBucket: true } })) }, creates ? 'Forbid creating buckets' : 'Allow creating buckets')],
-      may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), may('DeleteKey') && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
+      may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), k.oldSecretExpiration && may('EndOldSecret') && el('button', { onclick: endOldSecret }, 'Revoke the old secret'), may('DeleteKey') && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
     el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.id, ...b.globalAliases, ...b.localAliases], none: 'No bucket has such a name.' }) : el('p', { class: 'dim' }, 'No bucket yet. Grant access in the settings of a bucket.')));
 }

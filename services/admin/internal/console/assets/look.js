@@ -4,6 +4,7 @@ import { me } from './app.js';
 import { mayWriteFiles } from './list.js';
 import { share } from './share.js';
 import { history } from './versions.js';
+import { parseTags, tagLines } from './text.js';
 
 // kinds choose the preview, by the extension of a name or else by the stored type. HTML is shown as
 // text, and SVG only in an img element, which runs no script.
@@ -70,7 +71,7 @@ const none = () => null; // S3 answers with an error where nothing is set
 
 async function tagsOf(bucket, key) {
   const doc = await s3({ method: 'GET', bucket, key, query: { tagging: '' } }).then(xml).catch(none);
-  return doc ? [...doc.querySelectorAll('Tag')].map((t) => `${textOf(t, 'Key')}=${textOf(t, 'Value')}`) : [];
+  return doc ? [...doc.querySelectorAll('Tag')].map((t) => ({ key: textOf(t, 'Key'), value: textOf(t, 'Value') })) : null;
 }
 
 // locks says whether files of a bucket can be locked.
@@ -84,9 +85,9 @@ async function lockOf(bucket, key) {
 const locked = (l) => [l.until && `${l.mode?.toLowerCase() || 'governance'} until ${l.until.slice(0, 10)}`, l.hold && 'legal hold'].filter(Boolean).join(', ') || 'no';
 
 function editTags(bucket, key, tags) {
-  return form('Tags', [['tags', 'One tag per line, such as team=maps', { rows: 4, text: tags.join('\n'), spellcheck: 'false' }, 'At most ten.']], 'Save', async (v) => {
-    const then = v.tags.split('\n').map((l) => l.trim()).filter(Boolean);
-    const body = `<Tagging><TagSet>${then.map((t) => `<Tag><Key>${escape(t.split('=')[0].trim())}</Key><Value>${escape(t.split('=').slice(1).join('=').trim())}</Value></Tag>`).join('')}</TagSet></Tagging>`;
+  return form('Tags', [['tags', 'One tag per line, such as team=maps', { rows: 4, text: tagLines(tags).join('\n'), spellcheck: 'false' }, 'At most ten.']], 'Save', async (v) => {
+    const then = parseTags(v.tags, tags);
+    const body = `<Tagging><TagSet>${then.map((t) => `<Tag><Key>${escape(t.key)}</Key><Value>${escape(t.value)}</Value></Tag>`).join('')}</TagSet></Tagging>`;
     await s3({ method: then.length ? 'PUT' : 'DELETE', bucket, key, query: { tagging: '' } }, then.length ? { body } : {});
     note(['Tags of ', named(key), ' changed.']);
   });
@@ -125,7 +126,7 @@ export async function look(bucket, o, again, lockable) {
   const learn = async () => {
     const [tags, lock] = await Promise.all([tagsOf(bucket, o.key), lockable && lockOf(bucket, o.key)]);
     fill(facts, [['Size', bytes(o.size)], ['Modified', ago(o.modified)], ...head.failure ? [] : details(head.headers),
-      ['Tags', [tags.join(', ') || 'none', changer('Change tags', () => editTags(bucket, o.key, tags))]],
+      ['Tags', !tags ? 'cannot be read' : [tagLines(tags).join(', ') || 'none', changer('Change tags', () => editTags(bucket, o.key, tags))]],
       lock && ['Object Lock', [locked(lock), changer('Change Object Lock', () => editLock(bucket, o.key, lock))]]].filter(Boolean).map(([title, value]) => [el('dt', {}, title), el('dd', {}, value)]));
   };
   await learn();

@@ -1,6 +1,7 @@
 // Settings of a bucket that people choose, in their words. What cannot be said so is shown,
 // and changed, as the Admin API has it.
 import { bytes, count, plural, sized } from './lib.js';
+import { parseTags, tagLines } from './text.js';
 
 const days = (n) => plural(n, 'day');
 const number = (t) => t === '' || t === undefined ? undefined : Number(t);
@@ -25,19 +26,24 @@ const folderField = (name, value, placeholder, read) => [name, 'Only this folder
 // policy with the name of the bucket that it speaks of.
 const everybody = 'AnybodyMayRead';
 const statements = (policy) => [policy?.document?.Statement || []].flat();
-export const open = (policy) => statements(policy).find((s) => s.Sid === everybody);
-const folder = (statement) => [statement.Resource].flat()[0].replace(/^[^/]*\//, '').replace(/\*$/, '');
+// open finds the statement that the form writes. A statement that was edited elsewhere does not count.
+export const open = (policy) => statements(policy).find((s) => s.Sid === everybody && Object.entries(s).every(([name, value]) => publicRead(policy.bucket, folder(s))[name] === value));
+const publicRead = (bucket, prefix) => ({ Sid: everybody, Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${bucket}/${prefix}*` });
+const folder = (statement) => [statement.Resource ?? ''].flat()[0].replace(/^[^/]*\//, '').replace(/\*$/, '');
 
 function publicly(policy, bucket, how) {
   const name = policy?.bucket || bucket;
-  const all = statements(policy).filter((s) => s.Sid !== everybody);
-  if (how !== undefined) all.push({ Sid: everybody, Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${name}/${how}*` });
-  return all.length ? { bucket: name, document: { Version: '2012-10-17', ...policy?.document, Statement: all } } : null;
+  const edited = how === undefined ? [] : [publicRead(name, how)];
+  const all = open(policy) ? statements(policy).flatMap((s) => s === open(policy) ? edited : s) : [...statements(policy), ...edited];
+  return all.length ? { bucket: name, document: { ...policy?.document ?? { Version: '2012-10-17' }, Statement: all } } : null;
 }
 
 const lockModes = { GOVERNANCE: 'owners of the bucket can lift a lock', COMPLIANCE: 'nobody can lift a lock' };
 const lock = (v) => !v ? 'off' : !v.default ? 'on, without a default' : `${v.default.years ? plural(v.default.years, 'year') : days(v.default.days)}, ${v.default.mode.toLowerCase()}: ${lockModes[v.default.mode]}`;
-const bucketTags = (v) => v?.length ? v.map((t) => `${t.key}=${t.value}`).join(', ') : 'none';
+const bucketTags = (v) => tagLines(v).join(', ') || 'none';
+const lockDays = (v) => v?.default?.days ?? (v?.default?.years ? v.default.years * 365 : '');
+const corsMethods = [['GET', 'Download and list'], ['HEAD', 'Read metadata'], ['PUT', 'Upload'], ['POST', 'Multipart uploads, forms and batch deletes'], ['DELETE', 'Delete']];
+const newCORSRule = { allowedMethods: ['GET', 'HEAD'], allowedHeaders: ['*'], exposeHeaders: ['ETag'] };
 
 // expires says what lifecycle rules delete.
 function expires(rules) {
@@ -55,10 +61,10 @@ export const settings = [
   { name: 'maxObjects', title: 'Quota of objects', words: (v) => v ? count(v) : 'none', fields: (v) => [['value', 'Maximum number of objects', { type: 'number', min: 1, value: v ?? '' }, 'Old versions count too. Empty for no limit.']], parse: (f) => f.value ? Number(f.value) : null },
   { name: 'versioning', title: 'Versioning', words: (v) => v === 'Enabled' ? 'on' : v === 'Suspended' ? 'suspended' : 'off',
     fields: (v) => [['value', 'When an object is overwritten or deleted', [['Enabled', 'On: keep the old version'], ['Suspended', 'Suspended: existing versions stay, new versions are not kept', v === 'Suspended']]]], parse: (f) => f.value },
-  { name: 'objectLock', title: 'Object Lock', words: lock, with: { versioning: 'Enabled' }, sure: () => 'Object Lock cannot be switched off again. Versioning is switched on too.',
-    fields: (v) => [['days', 'Days for which new versions cannot be deleted', { type: 'number', min: 1, value: v?.default?.days ?? (v?.default?.years ? v.default.years * 365 : '') }, 'Empty: only objects for which a client requests retention are locked.'],
+  { name: 'objectLock', title: 'Object Lock', words: lock, with: { versioning: 'Enabled' }, sure: (v) => 'Object Lock cannot be switched off again. Versioning is switched on too.' + (v.default?.mode === 'COMPLIANCE' ? ' Not even an administrator can delete a locked version or free its space.' : ''),
+    fields: (v) => [['days', 'Days for which new versions cannot be deleted', { type: 'number', min: 1, value: lockDays(v) }, 'Empty: only objects for which a client requests retention are locked.'],
       ['mode', 'Mode', Object.entries(lockModes).map(([m, text]) => [m, `${m[0]}${m.slice(1).toLowerCase()}: ${text}`, v?.default?.mode === m])]],
-    parse: (f) => f.days ? { default: { mode: f.mode, days: Number(f.days) } } : {} },
+    parse: (f, v) => f.days ? { default: { ...Number(f.days) === lockDays(v) ? v.default : { days: Number(f.days) }, mode: f.mode } } : {} },
   { name: 'policy', title: 'Public access', words: (v) => open(v) ? `anyone can read ${folder(open(v)) || 'all files'}` : v ? 'by the bucket policy' : 'off',
     warning: 'Anyone can read public files by their address, without a key. Names of files are not listed.', action: (v) => !open(v) && 'Make public',
     fields: (v) => [open(v) && ['on', 'Public', { type: 'checkbox', checked: true }], folderField('folder', open(v) ? folder(open(v)) : '', 'public/', policyFolder)],
@@ -68,17 +74,21 @@ export const settings = [
     parse: (f) => f.on ? { indexDocument: f.index, ...(f.error && { errorDocument: f.error }) } : null },
   { name: 'cors', title: 'CORS', words: (v) => v?.length ? v.flatMap((r) => r.allowedOrigins).join(', ') : 'none', simple: (v) => !v || v.length < 2,
     fields: (v) => [['origins', 'Origins of web pages that may use the bucket, one per line', { rows: 3, text: v?.[0]?.allowedOrigins.join('\n') || '', placeholder: 'https://app.example.org', spellcheck: 'false' }, '* for all. Empty for none.'],
-      ['writes', 'Allow uploads and deletions', { type: 'checkbox', checked: v?.[0]?.allowedMethods.includes('PUT') }, 'As far as the key or link of the web page allows.']],
-    parse: (f) => f.origins.trim() ? [{ allowedOrigins: f.origins.split(/\s+/).filter(Boolean), allowedMethods: f.writes ? ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'] : ['GET', 'HEAD'], allowedHeaders: ['*'], exposeHeaders: ['ETag'] }] : null },
+      ...corsMethods.map(([method, purpose]) => [method, `${method}: ${purpose}`, { type: 'checkbox', checked: (v?.[0] || newCORSRule).allowedMethods.includes(method) }])],
+    parse: (f, v) => {
+      const rule = v?.[0] || newCORSRule;
+      const allowedMethods = [...new Set([...rule.allowedMethods, ...corsMethods.map(([method]) => method)])].filter((method) => f[method] !== false);
+      return f.origins.trim() ? [{ ...rule, allowedOrigins: f.origins.split(/\s+/).filter(Boolean), allowedMethods }] : null;
+    } },
   { name: 'lifecycle', title: 'Lifecycle', words: expires, sure: (v) => v && 'Objects that are old enough already are deleted within a day.',
-    simple: (v) => !v || v.length === 1 && v[0].enabled && !v[0].tags?.length && !v[0].largerThan && !v[0].smallerThan && !v[0].expireAt && !v[0].expireMarkers && !v[0].keepNoncurrent,
+    simple: (v) => !v || v.length === 1 && v[0].enabled && !v[0].tags?.length && v[0].largerThan === undefined && v[0].smallerThan === undefined && !v[0].expireAt && v[0].expireMarkers === undefined && !v[0].keepNoncurrent,
     fields: (v) => [folderField('prefix', v?.[0]?.prefix || '', 'logs/', folderName), ['expire', 'Delete objects after days', { type: 'number', min: 1, value: v?.[0]?.expireAfterDays || '' }, 'Empty: never.'],
       ['old', 'Delete old versions after days', { type: 'number', min: 1, value: v?.[0]?.noncurrentDays || '' }, 'Counted from the day a version was replaced. Empty: never.'], ['uploads', 'Abort incomplete multipart uploads after days', { type: 'number', min: 1, value: v?.[0]?.abortUploadsAfterDays || '' }, 'Empty: never.']],
-    parse: (f, v) => f.expire || f.old || f.uploads ? [{ id: v?.[0]?.id || 'console', enabled: true, prefix: f.prefix || undefined, expireAfterDays: number(f.expire), noncurrentDays: number(f.old), abortUploadsAfterDays: Number(f.uploads || 0) }] : null },
+    parse: (f, v) => f.expire || f.old || f.uploads ? [{ id: 'console', enabled: true, ...v?.[0], ...f.prefix !== (v?.[0]?.prefix || '') && { form: undefined }, prefix: f.prefix || undefined, expireAfterDays: number(f.expire), noncurrentDays: number(f.old), abortUploadsAfterDays: Number(f.uploads || 0) }] : null },
   { name: 'staleReads', title: 'Stale reads', words: (v) => v ? 'on' : 'off', sure: (v) => v && 'A partitioned zone then serves its local replicas, which may be stale, and keys that were revoked meanwhile still work there.',
     fields: (v) => [['on', 'Serve reads in a partitioned zone', { type: 'checkbox', checked: Boolean(v) }, 'Writing waits for the connection.']], parse: (f) => f.on ? true : null },
-  { name: 'tags', title: 'Tags', words: bucketTags, fields: (v) => [['tags', 'One tag per line, such as team=maps', { rows: 4, text: (v || []).map((t) => `${t.key}=${t.value}`).join('\n'), spellcheck: 'false' }]],
-    parse: (f) => { const all = f.tags.split('\n').map((l) => l.trim()).filter(Boolean).map((l) => ({ key: l.split('=')[0].trim(), value: l.split('=').slice(1).join('=').trim() })); return all.length ? all : null; } },
+  { name: 'tags', title: 'Tags', words: bucketTags, fields: (v) => [['tags', 'One tag per line, such as team=maps', { rows: 4, text: tagLines(v).join('\n'), spellcheck: 'false' }]],
+    parse: (f, v) => { const all = parseTags(f.tags, v); return all.length ? all : null; } },
 ];
 
 export const documents = [['policy', 'Bucket policy'], ['publicAccessBlock', 'Public access block'], ['lifecycle', 'Lifecycle'], ['cors', 'CORS'], ['website', 'Website']];

@@ -66,14 +66,19 @@ const rate = (r) => [mbit(r?.bitsPerSecond), ...(r?.hours || []).map((h) => `${h
 // limit asks how much may pass on the line of a place.
 function limit(l) {
   const night = l.send?.hours?.[0] || l.receive?.hours?.[0];
+  const shown = (r) => r?.hours?.find((h) => h.from === night.from && h.to === night.to);
   const number = (n) => ({ type: 'number', min: '0', step: 'any', value: n === undefined ? '' : n / 1e6 });
   return form('Bandwidth limit of ' + l.zone, [['send', 'Upload limit in Mbit/s', number(l.send?.bitsPerSecond), 'Empty: no limit.'], ['receive', 'Download limit in Mbit/s', number(l.receive?.bitsPerSecond)],
     ['from', 'Other limits from', { type: 'time', value: night?.from || '' }, 'For example at night. Empty: the same all day.'], ['to', 'until', { type: 'time', value: night?.to || '' }],
-    ['sendThen', 'Upload limit in these hours, in Mbit/s', number(l.send?.hours?.[0]?.bitsPerSecond)], ['receiveThen', 'Download limit in these hours, in Mbit/s', number(l.receive?.hours?.[0]?.bitsPerSecond)]], 'Save', async (v) => {
+    ['sendThen', 'Upload limit in these hours, in Mbit/s', number(shown(l.send)?.bitsPerSecond)], ['receiveThen', 'Download limit in these hours, in Mbit/s', number(shown(l.receive)?.bitsPerSecond)]], 'Save', async (v) => {
     const bits = (text) => text === '' ? {} : { bitsPerSecond: Math.round(text * 1e6) };
-    const hours = (text) => v.from && v.to ? { hours: [{ from: v.from, to: v.to, ...bits(text) }] } : {};
-    const set = await post('SetZoneLimit', { zone: l.zone, timeZone: l.timeZone || Intl.DateTimeFormat().resolvedOptions().timeZone,
-      send: { ...bits(v.send), ...hours(v.sendThen) }, receive: { ...bits(v.receive), ...hours(v.receiveThen) } });
+    const hours = (text, before) => { // the form edits one period, and keeps the others
+      const edited = v.from && v.to && (text !== '' || shown(before) || !night) ? [{ from: v.from, to: v.to, ...bits(text) }] : [];
+      const all = before?.hours || [];
+      return { hours: shown(before) ? all.flatMap((h) => h === shown(before) ? edited : h) : [...all, ...edited] };
+    };
+    const set = await post('SetZoneLimit', { zone: l.zone, timeZone: l.timeZone || night ? l.timeZone : Intl.DateTimeFormat().resolvedOptions().timeZone,
+      send: { ...bits(v.send), ...hours(v.sendThen, l.send) }, receive: { ...bits(v.receive), ...hours(v.receiveThen, l.receive) } });
     note(['Bandwidth limit of ', named(l.zone), ' changed.']);
     return set;
   });

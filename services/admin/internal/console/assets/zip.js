@@ -1,6 +1,7 @@
 // Several objects as one archive, stored as they are. The browser puts it together.
-import { el, s3, bytes, note } from './lib.js';
+import { el, s3, bytes, note, plural } from './lib.js';
 import { crc32 } from './crc.js';
+import { archiveNames } from './text.js';
 
 const most = 2 * 1024 ** 3; // it is held by the browser, and sizes in the archive have 32 bits
 
@@ -15,7 +16,9 @@ function header(signature, fields, name) {
   return name ? [b.buffer, name] : [b.buffer];
 }
 
-export async function pack(objects, bucket) {
+export async function pack(selected, bucket) {
+  const objects = selected.filter((o) => o.name || o.size > 0); // without the marker of the folder itself
+  const names = archiveNames(objects.map((o) => o.name));
   const size = objects.reduce((n, o) => n + o.size, 0);
   if (size > most) throw new Error(`An archive made here has up to ${bytes(most)}; these have ${bytes(size)}. For more, use aws s3 cp --recursive.`);
   const parts = [];
@@ -26,7 +29,7 @@ export async function pack(objects, bucket) {
     const r = await s3({ method: 'GET', bucket, key: o.key }).catch((e) => { throw new Error(`${o.name}: ${e.message}`); });
     const body = new Uint8Array(await r.arrayBuffer());
     const crc = crc32(body);
-    const name = new TextEncoder().encode(o.name.replace(/^\/+/, ''));
+    const name = new TextEncoder().encode(names[i]);
     const common = [[2, 20], [2, 0x800], [2, 0], [2, 0], [2, 33], [4, crc], [4, body.length], [4, body.length], [2, name.length], [2, 0]];
     const local = header(0x04034b50, common, name);
     directory.push(...header(0x02014b50, [[2, 20], ...common, [2, 0], [2, 0], [2, 0], [4, 0], [4, offset]], name));
@@ -37,5 +40,7 @@ export async function pack(objects, bucket) {
   const end = header(0x06054b50, [[2, 0], [2, 0], [2, objects.length], [2, objects.length], [4, length], [4, offset], [2, 0]]);
   const url = URL.createObjectURL(new Blob([...parts, ...directory, ...end], { type: 'application/zip' }));
   el('a', { href: url, download: bucket + '.zip' }).click();
+  const renamed = objects.filter((o, i) => o.name !== names[i]).length;
+  if (renamed > 0) note(`${plural(renamed, 'file')} with an unsafe path got another name in the archive.`, true);
   setTimeout(() => URL.revokeObjectURL(url), 60000);
 }
