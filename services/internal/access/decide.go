@@ -3,6 +3,7 @@ package access
 import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
+	"hangar.example/hangar.git/shared/rows/record"
 )
 
 // decide evaluates all acts of a request, and returns the first refusal.
@@ -141,6 +142,12 @@ func policyKind(k *catalog.Key) Mechanism {
 		return AttachedPolicy
 	}
 	return KeyPolicy
+}
+
+// ObjectACLAllows completes the decision on a request that only Ask.Listed allows. k is nil for an
+// anonymous request.
+func ObjectACLAllows(readers record.Readers, k *catalog.Key) bool {
+	return readers == record.Everybody || readers == record.KeyHolders && k != nil
 }
 
 func restricted(b *catalog.Bucket) bool {

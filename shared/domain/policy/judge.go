@@ -117,10 +117,10 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 			continue
 		}
 		if s.deny {
-			return Denied, Statement{d, s.index, s.sid}
+			return Denied, Statement{d.text, s.index, s.sid}
 		}
 		if verdict = Allowed; allowing != nil {
-			*allowing = append(*allowing, Statement{d, s.index, s.sid})
+			*allowing = append(*allowing, Statement{d.text, s.index, s.sid})
 		}
 	}
 	return verdict, Statement{}

@@ -8,7 +8,7 @@ import (
 
 // Statement refers to a statement of a policy. The zero value refers to none.
 type Statement struct {
-	document *Document
+	document string // the text of the policy
 	index    int
 	sid      string
 }
@@ -23,22 +23,22 @@ func (s Statement) String() string {
 
 // JSON returns the text of the statement.
 func (s Statement) JSON() json.RawMessage {
-	if s.document == nil {
+	if s.document == "" {
 		return nil
 	}
-	return s.document.statementTexts()[s.index]
+	return statementTexts(s.document)[s.index]
 }
 
 // In finds the same statement in another policy.
 func (s Statement) In(d *Document) (Statement, bool) {
 	text := string(s.JSON())
-	i := slices.IndexFunc(d.statementTexts(), func(other json.RawMessage) bool { return equalJSON(text, other) })
-	return Statement{d, i, s.sid}, i >= 0
+	i := slices.IndexFunc(statementTexts(d.text), func(other json.RawMessage) bool { return equalJSON(text, other) })
+	return Statement{d.text, i, s.sid}, i >= 0
 }
 
-func (d *Document) statementTexts() []json.RawMessage {
+func statementTexts(document string) []json.RawMessage {
 	var top struct{ Statement json.RawMessage }
-	if err := json.Unmarshal([]byte(d.text), &top); err != nil {
+	if err := json.Unmarshal([]byte(document), &top); err != nil {
 		panic(err) // the text was parsed before
 	}
 	return asList(top.Statement)

@@ -388,8 +388,3 @@ func (a *API) getObjectACL(c *call) (*httpd.Response, error) {
 	}
 	return a.aclResponse(c, objectGrants(info.Readers)), nil
 }
-
-// aclAllowsRead reports whether the object's ACL alone allows the caller to read it.
-func (c *caller) aclAllowsRead(info *objects.Info) bool {
-	return info.Readers == objects.Everybody || info.Readers == objects.KeyHolders && c.key != nil
-}

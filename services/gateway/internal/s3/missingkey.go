@@ -11,7 +11,7 @@ import (
 // ACL could allow. The arguments are the result of reading the object. A caller with permission to
 // list the bucket gets NoSuchKey for a missing object instead of AccessDenied.
 func (c *call) deniedByObjectACL(info *objects.Info, err error) bool {
-	if !c.needsObjectACL || c.aclAllowsRead(info) {
+	if !c.needsObjectACL || access.ObjectACLAllows(info.Readers, c.key) {
 		return false
 	}
 	return err == nil || describe(err).Name != noSuchKey.Name || !c.mayLearnMissing(c.at)

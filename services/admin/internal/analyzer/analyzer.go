@@ -1,0 +1,198 @@
+// Package analyzer explains who can access a bucket, and why. It decides nothing itself: all
+// verdicts come from package access, which also authorizes the gateway's requests.
+package analyzer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/policy"
+)
+
+// Analyzer analyzes one snapshot of the control state. It is safe for concurrent use.
+type Analyzer struct {
+	view *control.View
+	now  time.Time
+	// Keys returns the callers for all access keys.
+	Keys     func() []Caller
+	policies func() map[string]*catalog.NamedPolicy
+}
+
+// New returns an Analyzer. The callback returns the policies that can be attached to keys.
+func New(v *control.View, now time.Time, policies func() map[string]*catalog.NamedPolicy) *Analyzer {
+	a := &Analyzer{view: v, now: now, policies: sync.OnceValue(policies)}
+	a.Keys = sync.OnceValue(func() (all []Caller) {
+		for _, k := range v.Keys() {
+			all = append(all, a.Key(k))
+		}
+		return all
+	})
+	return a
+}
+
+// Caller is a principal whose access can be listed.
+type Caller struct {
+	principal adminv2.PrincipalAccess
+	requests  access.Simulation
+}
+
+// Key returns the caller for an access key.
+func (a *Analyzer) Key(k *catalog.Key) Caller {
+	s, err := access.Simulate(a.view, k.ID, a.now)
+	c := Caller{adminv2.PrincipalAccess{Kind: adminv2.PrincipalKey, ID: k.ID, Name: cmp.Or(k.Name, k.ID), Parent: k.Parent}, s}
+	if k.Token != nil {
+		c.principal.Kind, c.principal.ID = adminv2.PrincipalToken, k.Token.ID
+	}
+	if err != nil {
+		c.principal.Inactive = cmp.Or(access.Reason(err), err.Error())
+	}
+	return c
+}
+
+// Tokens returns the callers for the admin tokens with access to objects.
+func (a *Analyzer) Tokens() (all []Caller) {
+	for _, t := range a.view.Tokens() {
+		if k := a.view.TokenKey(control.TokenKeyID(t.ID)); k != nil {
+			all = append(all, a.Key(k))
+		}
+	}
+	return all
+}
+
+// Bucket lists the access to b of anonymous requests, of every key, and of the given callers.
+func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Caller) (adminv2.BucketAccess, error) {
+	out := adminv2.BucketAccess{
+		BucketID: adminv2.BucketID(b.ID.Long()), Name: append(a.view.GlobalAliases(b.ID), b.ID.String())[0], Principals: []adminv2.PrincipalAccess{},
+	}
+	groups := []Caller{
+		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnonymous, Name: "anonymous"}, access.Simulation{View: a.view}},
+		// No policy can name this id as a principal, and it reads well inside a prefix.
+		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnyKey, Name: "any key"}, access.Simulation{View: a.view, Key: &catalog.Key{ID: "${aws:username}"}}},
+	}
+	var common []adminv2.AccessGrant
+	for i, c := range slices.Concat(groups, callers) {
+		if err := ctx.Err(); err != nil {
+			return out, err
+		}
+		p := c.principal
+		if p.Inactive == "" {
+			p.Grants = slices.DeleteFunc(a.grants(c.requests, b), func(g adminv2.AccessGrant) bool {
+				return slices.ContainsFunc(common, func(other adminv2.AccessGrant) bool { return reflect.DeepEqual(g, other) })
+			})
+		}
+		if i < len(groups) {
+			common = append(common, p.Grants...)
+		}
+		if len(p.Grants) == 0 {
+			if b.Keys[p.ID] == (catalog.Permission{}) {
+				continue
+			}
+			p.Inactive = cmp.Or(p.Inactive, "policies override its bucket permission")
+		}
+		out.Principals = append(out.Principals, p)
+	}
+	return out, nil
+}
+
+// BucketsOf lists the buckets to which a key has more access than every other key.
+func (a *Analyzer) BucketsOf(ctx context.Context, k *catalog.Key, buckets []*catalog.Bucket) ([]adminv2.BucketAccess, error) {
+	all, c := []adminv2.BucketAccess{}, a.Key(k)
+	for _, b := range buckets {
+		found, err := a.Bucket(ctx, b, c)
+		if err != nil {
+			return nil, err
+		}
+		if found.Principals = slices.DeleteFunc(found.Principals, func(p adminv2.PrincipalAccess) bool { return p.ID == "" }); len(found.Principals) > 0 {
+			all = append(all, found)
+		}
+	}
+	slices.SortFunc(all, func(x, y adminv2.BucketAccess) int { return cmp.Compare(x.Name, y.Name) })
+	return all, nil
+}
+
+// Remaining lists the ways in which the holder of a key still has permissions that were revoked.
+func (a *Analyzer) Remaining(ctx context.Context, b *catalog.Bucket, k *catalog.Key, revoked catalog.Permission) (left []adminv2.PrincipalAccess, err error) {
+	classes := map[string]bool{"read": revoked.Read, "list": revoked.Read, "write": revoked.Write, "administer": revoked.Owner}
+	found, err := a.Bucket(ctx, b, a.Key(k))
+	for _, p := range found.Principals {
+		p.Grants = slices.DeleteFunc(p.Grants, func(g adminv2.AccessGrant) bool {
+			// With a bucket policy, an owner can grant itself any access again.
+			return !slices.Contains(g.Actions, "s3:PutBucketPolicy") && !slices.ContainsFunc(g.Permissions, func(class string) bool { return classes[class] })
+		})
+		if len(p.Grants) > 0 {
+			left = append(left, p)
+		}
+	}
+	return left, err
+}
+
+// Public summarizes anonymous access to a bucket. It returns nil for a private bucket.
+func Public(v *control.View, b *catalog.Bucket) *adminv2.PublicAccess {
+	grants := (&Analyzer{view: v}).grants(access.Simulation{View: v}, b)
+	if len(grants) == 0 {
+		return nil
+	}
+	p := &adminv2.PublicAccess{Conditional: true}
+	for _, g := range grants {
+		p.Permissions, p.Conditional = appendNew(p.Permissions, g.Permissions...), p.Conditional && g.Conditional
+	}
+	switch classes := strings.Join(p.Permissions, ", "); {
+	case !slices.ContainsFunc(grants, func(g adminv2.AccessGrant) bool { return g.Rule.Mechanism != string(access.ObjectACL) }):
+		p.Label = "objects can be public"
+	case p.Conditional:
+		p.Label = "public under conditions: " + classes
+	default:
+		p.Label = "public: " + classes
+	}
+	return p
+}
+
+// describe names a rule. A statement of the merged policy of k is traced back to the attached
+// policy that contains it.
+func (a *Analyzer) describe(r access.Rule, k *catalog.Key) adminv2.AccessRule {
+	out := adminv2.AccessRule{Mechanism: string(r.Mechanism), Name: r.String(), Statement: r.Statement.JSON()}
+	if r.Mechanism != access.AttachedPolicy {
+		return out
+	}
+	var origins []string
+	search := func(names []string, via string) {
+		for _, name := range names {
+			p := a.policies()[name]
+			if p == nil {
+				continue
+			}
+			if d, err := policy.OfMinIO(p.Text); err == nil {
+				if s, ok := r.Statement.In(d); ok {
+					origins = append(origins, fmt.Sprintf("%s %q%s, %s", r.Mechanism, name, via, s))
+				}
+			}
+		}
+	}
+	search(k.Account.Policies, "")
+	for _, name := range k.Account.Groups {
+		if g := a.view.Group(name); g != nil {
+			search(g.Policies, fmt.Sprintf(" of the group %q", name))
+		}
+	}
+	out.Name = cmp.Or(strings.Join(origins, "; "), out.Name)
+	return out
+}
+
+func appendNew(list []string, more ...string) []string {
+	for _, s := range more {
+		if !slices.Contains(list, s) {
+			list = append(list, s)
+		}
+	}
+	return list
+}
