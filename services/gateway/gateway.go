@@ -232,7 +232,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
-		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, Identities: g.identities, While: g.deps.While,
+		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, Identities: g.identities, Gaps: g.gaps, While: g.deps.While,
 		Limits: g.limits, Notifications: g.notifications, CommonNotes: g.commonNotes, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
 	})
 	g.store.Store(store)
@@ -268,7 +268,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		handler := g.held(ctx, edge{api, g.tokens(seen), g.health(), g.metrics(), g.admin(seen), console{g.cfg.ConsolePort, g.cfg.ConsoleURL}})
 		server := httpd.New(httpd.Config{
 			MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: g.forwarding.start(conf),
-		}, forwardedEdge{handler, &g.forwarding}, log)
+		}, pointInTimeEdge{forwardedEdge{handler, &g.forwarding}, g}, log)
 		seen.track(server.Active)
 		group.Go("S3 API", func(ctx context.Context) error { return server.Serve(ctx, ln) })
 		g.addr = ln.Addr()

@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/services/meta/internal/expirer"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -16,8 +17,9 @@ import (
 // expiry creates the task that applies the lifecycle rules of buckets. The task runs when the node
 // starts, once a day after that, and on an operator's request.
 func (s *Service) expiry(n node) (*work.Task, error) {
+	gaps := func() bool { return s.deps.Control.View().Cluster.Level >= feature.Rewind }
 	e := &expirer.Expirer{
-		Self: s.node, Rows: n.rows, Ring: s.ring, Versions: versions.Store{Rows: n.client, Now: s.deps.Now},
+		Self: s.node, Rows: n.rows, Ring: s.ring, Versions: versions.Store{Rows: n.client, Now: s.deps.Now, Gaps: gaps},
 		Meter: &outbox.Meter{Rows: n.client},
 		// Refresh the control state first, so that a removed rule expires no objects.
 		Buckets: func(ctx context.Context) (expirer.Buckets, error) {

@@ -165,6 +165,10 @@ type Bucket struct {
 	// Guarded says that no object is written any more without a look at what is there:
 	// before Versioning is set for the first time, that must be so everywhere.
 	Guarded bool `json:"guarded,omitempty"`
+	// HistoryFrom is the time before which earlier settings may have discarded versions.
+	HistoryFrom time.Time `json:"historyFrom,omitzero"`
+	// Cloning is set while the bucket is an unfinished clone.
+	Cloning *Cloning `json:"cloning,omitempty"`
 	// RuleTags are kept up by the Store.
 	RuleTags []RuleTag `json:"ruleTags,omitempty"`
 	// Remotes are the targets that the rules of Replication may name.

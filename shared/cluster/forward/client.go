@@ -64,7 +64,10 @@ func (e Endpoint) dial(ctx context.Context, addr string) (net.Conn, error) {
 // constant Host. Do follows no redirects. The connection is closed when the response body is
 // closed, or when Do fails.
 func (c *Conn) Do(r *http.Request, client Client) (*http.Response, error) {
-	signed := c.secret.Sign(client, r.Method, r.URL.RequestURI())
+	return c.send(r, c.secret.Sign(client, r.Method, r.URL.RequestURI()))
+}
+
+func (c *Conn) send(r *http.Request, signed string) (*http.Response, error) {
 	r.Header.Set(Header, signed)
 	transport := &http.Transport{
 		DialContext:       func(context.Context, string, string) (net.Conn, error) { return c.conn, nil },

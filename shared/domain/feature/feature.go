@@ -56,9 +56,12 @@ const (
 	// MinIO is the level from which names of users, groups and policies may have any characters, and
 	// attached policies and event filters have MinIO's semantics.
 	MinIO Level = 17
+	// Rewind is the level from which objects record the gaps in their version history, and buckets
+	// may be rewound and cloned.
+	Rewind Level = 18
 
 	// Newest is the highest level that this build of Hangar supports.
-	Newest = MinIO
+	Newest = Rewind
 )
 
 // Outgrown returns an error if this build of Hangar is too old for a cluster at level l.

@@ -30,6 +30,8 @@ type History struct {
 	// hold versions, and pages in each further list reference pages of the previous height. Every
 	// version under one list is newer than every version under the next list.
 	Older [][]PageRef
+	// Gaps describes the permanently deleted versions, oldest first.
+	Gaps []Gap
 }
 
 // PageID identifies a page of a History. Pages are immutable.
@@ -178,7 +180,7 @@ func (h *History) appendHistory(b []byte) []byte {
 	for _, list := range h.Older {
 		b = appendPages(b, list)
 	}
-	return b
+	return appendGaps(b, h.Gaps)
 }
 
 // maxLists bounds the length of History.Older. Each additional list multiplies the number of
@@ -193,6 +195,7 @@ func (d *decoder) history() (h History) {
 	for i := range h.Older {
 		h.Older[i] = d.pages()
 	}
+	h.Gaps = d.gaps()
 	return h
 }
 

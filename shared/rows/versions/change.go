@@ -208,6 +208,10 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 		return gone, err
 	}
 	c.removed = append(c.removed, gone)
+	if !gone.Marker && c.s.Gaps != nil && c.s.Gaps() {
+		written := gone.WrittenMicros()
+		c.object.AddGap(record.Gap{Oldest: written, Newest: written, Deleted: uint64(c.s.Now().UnixMicro())})
+	}
 	if gone.Apart || gone.Named && !gone.Marker {
 		c.released = append(c.released, gone.Version)
 	}

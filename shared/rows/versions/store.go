@@ -19,6 +19,8 @@ type Store struct {
 	// Identities reports whether the cluster has reached the feature level feature.Identities. A nil
 	// function counts as false.
 	Identities func() bool
+	// Gaps reports whether the cluster has reached feature.Rewind. A nil function counts as false.
+	Gaps func() bool
 	// Pages is a cache that speeds up deletes from objects with many versions. The cache may be nil.
 	Pages *PageCache
 }

@@ -281,6 +281,8 @@ type CopyInput struct {
 	Checksum ChecksumAlgorithm
 	// SourceSecret is the key that the source was encrypted with, Secret that for the copy.
 	SourceSecret, Secret *clientkey.Key
+	// modified is the modification time of a clone, or zero for now.
+	modified time.Time
 }
 
 // Begun is what was said of an object when its upload in parts began.

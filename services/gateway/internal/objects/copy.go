@@ -269,7 +269,7 @@ func (s *Service) share(ctx context.Context, in CopyInput, f found) (_ Info, err
 	if err != nil {
 		return Info{}, contentGone(err)
 	}
-	f.head.Version, f.head.Modified = c.version, s.now()
+	f.head.Version, f.head.Modified = c.version, s.written(in.modified)
 	head, row, err := s.encodeRow(in.Target, f.cipher, f.head, f.body)
 	if err != nil {
 		return Info{}, err

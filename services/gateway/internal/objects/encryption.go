@@ -110,7 +110,7 @@ func (s *Service) copyReencrypted(ctx context.Context, in CopyInput, f found) (I
 	}
 	return s.Put(ctx, PutInput{
 		Location: in.Target, Body: newHashed(r, f.head.Size, a), Metadata: Metadata(f.body.Metadata),
-		Attributes: in.Attributes, If: in.If, Secret: in.Secret,
+		Attributes: in.Attributes, If: in.If, Secret: in.Secret, Modified: in.modified,
 	})
 }
 

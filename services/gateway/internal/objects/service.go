@@ -82,8 +82,8 @@ type Config struct {
 	Lifts func() bool
 	// Replicas says whether versions may be replicas yet, and have stamps; nil means always.
 	Replicas func() error
-	// Identities is as in versions.Store.
-	Identities func() bool
+	// Identities and Gaps are as in versions.Store.
+	Identities, Gaps func() bool
 	// Encryption says whether content may be encrypted with keys of clients yet; nil means
 	// always.
 	Encryption func() error
@@ -190,7 +190,7 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		blocks:   blocks,
 		verifier: versions.NewVerifier(rows, cfg.Now),
 		uploads:  versions.Uploads{Rows: rows, Now: cfg.Now},
-		versions: versions.Store{Rows: rows, Now: cfg.Now, Identities: cfg.Identities, Pages: versions.NewPageCache()},
+		versions: versions.Store{Rows: rows, Now: cfg.Now, Identities: cfg.Identities, Gaps: cfg.Gaps, Pages: versions.NewPageCache()},
 		log:      log,
 		writes:   turnstile.New(),
 		hints:    make(chan hint, maxHints),

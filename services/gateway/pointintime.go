@@ -1,0 +1,44 @@
+package gateway
+
+import (
+	"context"
+	"net/http"
+
+	"hangar.example/hangar.git/internal/pointintime"
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/forward"
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+// gaps reports whether every process can read the gaps in a version history.
+func (g *Gateway) gaps() bool { return g.deps.View().Cluster.Level >= feature.Rewind }
+
+// pointInTimeEdge rewinds and clones buckets for admin processes, and passes other requests on.
+type pointInTimeEdge struct {
+	forwardedEdge
+	g *Gateway
+}
+
+// Serve implements httpd.Handler.
+func (e pointInTimeEdge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
+	if r.Host != forward.Host || !e.secret.IsCall(r.Header(forward.Header), r.RawQuery) {
+		return e.forwardedEdge.Serve(ctx, r)
+	}
+	body, err := forward.ServeCall(ctx, r.RawQuery, e.g.pointInTime)
+	if err != nil {
+		return &httpd.Response{Status: http.StatusInternalServerError, Body: []byte(err.Error())}
+	}
+	return e.addReceipt(r, &httpd.Response{Status: http.StatusOK, Body: body})
+}
+
+func (g *Gateway) pointInTime(ctx context.Context, r pointintime.Request) (pointintime.Page, error) {
+	if err := g.deps.Fresh(ctx); err != nil { // a clone has only just been created
+		return pointintime.Page{}, err
+	}
+	b := g.deps.View().Bucket(r.Bucket)
+	if b == nil {
+		return pointintime.Page{}, catalog.NoSuchBucket(r.Bucket.String())
+	}
+	return g.store.Load().PointInTime(ctx, r, b.HistoryStart)
+}
