@@ -21,6 +21,7 @@ func TestMain(m *testing.M) {
 func runOn(t *testing.T, tests string, args ...string) (string, error) {
 	t.Helper()
 	t.Chdir(t.TempDir())
+	t.Setenv("TMPDIR", os.TempDir()) // the runner changes it
 	for name, text := range map[string]string{
 		"go.work":          "go 1.26.0\n\nuse .\n",
 		"go.mod":           "module hangar.example/hangar.git\n\ngo 1.26.0\n",
@@ -122,5 +123,5 @@ func TestUnusableScratchDirectory(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	wantText(t, out, "Temporary files stay in "+os.TempDir(), "1 passed, 0 failed")
+	wantText(t, out, "Temporary files stay in "+filepath.Dir(os.TempDir()), "1 passed, 0 failed")
 }

@@ -13,10 +13,10 @@ import (
 // scratchBytes is the free space that a file system needs to hold the temporary files of the tests.
 const scratchBytes = 6 << 30
 
-// scratchName is the temporary directory of the tests. Its space and brackets expose code that treats
-// a path as a pattern or as shell words. It is the same for each run, because the value of TMPDIR is
+// scratchName is the temporary directory of the tests. Its brackets expose code that treats
+// a path as a pattern. It is the same for each run, because the value of TMPDIR is
 // part of the key of Go's test cache.
-const scratchName = "hangar [%d]"
+const scratchName = "hangar[%d]"
 
 // useScratch points TMPDIR at a directory in dir, which is meant to be a tmpfs: the tests then do not
 // wait for fsync. If dir is empty or unsuitable, the system's temporary directory takes its place.

@@ -21,6 +21,8 @@ func TestTheArchitectureNamesEveryPackage(t *testing.T) {
 		switch {
 		case parts[0] == "shared":
 			begins, ends = "| **"+parts[1]+"**", "\n"
+		case parts[0] == "internal", strings.HasPrefix(p.dir, "services/internal/"):
+			begins, ends = "## Internal packages", "\n## "
 		case parts[0] == "services" && len(parts) > 2 && path.Base(p.dir) != parts[1]:
 			begins, ends = "**`services/"+parts[1]+"`**", "\n**`services/"
 		default:

@@ -61,7 +61,7 @@ func TestMounted(t *testing.T) {
 			continue
 		}
 		_, note, _ := strings.Cut(err.Error(), "type: rm ")
-		if err := os.Remove(note); err != nil {
+		if err := os.Remove(strings.Trim(note, "'")); err != nil {
 			t.Errorf("%s: what it says to type: %v", c.what, err)
 		}
 		if err := mounted(c.path, idFile, disks(c.now...)); err != nil {
@@ -104,7 +104,7 @@ func TestEmptied(t *testing.T) {
 		t.Fatalf("the folder is empty: %v", err)
 	}
 	_, note, _ := strings.Cut(err.Error(), "type: rm ")
-	if err := errors.Join(os.Remove(note), Emptied(folder, rows)); err != nil {
+	if err := errors.Join(os.Remove(strings.Trim(note, "'")), Emptied(folder, rows)); err != nil {
 		t.Errorf("after what it says to type: %v", err)
 	}
 	if err := errors.Join(writeMountRecord(rows, oneDisk), os.Remove(folder), Emptied(folder, rows)); err != nil {
