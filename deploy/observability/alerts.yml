@@ -4,12 +4,12 @@ groups:
   - name: hangar
     rules:
       - alert: HangarProcessDown
-        expr: up{service=~"gateway|admin|meta|blocks|nats"} == 0
+        expr: up{service=~"gateway|admin|meta|blocks|nats|server"} == 0
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is not scraped"}
       - alert: HangarNoGateway # those that stop leave the DNS, and with it Prometheus
-        expr: absent(up{service="gateway"} == 1)
+        expr: absent(up{service="gateway"} == 1 or hangar_s3_requests_active) # the metric covers a single server
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "No gateway answers: S3 and K2V are down"}
@@ -121,3 +121,10 @@ groups:
         expr: hangar_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations: {summary: "The certificate of {{ $labels.instance }} ({{ $labels.setting }}) expires in {{ $value | humanizeDuration }}"}
+      - alert: HangarCertificateNotRenewed # 5 days before a 90-day certificate expires, and 1.5 for a six-day one
+        expr: >-
+          hangar_acme_certificate_expiry_timestamp_seconds - time()
+          < max_over_time((hangar_acme_certificate_expiry_timestamp_seconds - time())[15d:1h]) / 4
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "The ACME certificate of {{ $labels.domain }} is missing or overdue for renewal"}

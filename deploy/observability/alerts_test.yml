@@ -94,3 +94,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, target: "webhook:mail"}
             exp_annotations: {summary: "webhook:mail has not accepted its events for an hour"}
+  - name: a single server
+    interval: 1m
+    input_series:
+      - {series: 'hangar_s3_requests_active{service="server"}', values: '0x9 stale _x4 0x5'}
+    promql_expr_test:
+      - {eval_time: 5m, expr: &firing 'count(ALERTS{alertstate="firing"})', exp_samples: []}
+      - {eval_time: 13m, expr: *firing, exp_samples: [{labels: '{}', value: 1}]}
+      - {eval_time: 17m, expr: *firing, exp_samples: []}
+  - name: an ACME certificate of eight hours is renewed late
+    interval: 5m
+    input_series:
+      - {series: 'hangar_s3_requests_active', values: '0x100'}
+      - {series: 'hangar_acme_certificate_expiry_timestamp_seconds{domain="s3.example.org"}', values: '28800x85 54000x15'}
+    promql_expr_test:
+      - {eval_time: 350m, expr: *firing, exp_samples: []}
+      - {eval_time: 7h, expr: *firing, exp_samples: [{labels: '{}', value: 1}]}
+      - {eval_time: 440m, expr: *firing, exp_samples: []}

@@ -6,6 +6,7 @@ scrape_configs:
     dns_sd_configs: [{names: [gateway], type: A, port: 3905, refresh_interval: 15s}]
     relabel_configs: [{target_label: service, replacement: gateway}]
   - job_name: hangar
+    honor_labels: true # hangar_cluster_node_up has its own label "service", which HangarNodeDown selects
     static_configs:
       - targets: ["admin-1:3905", "admin-2:3905"]
         labels: {service: admin}

@@ -12,6 +12,7 @@ spec:
   podMetricsEndpoints:
     - port: ops
       interval: {{ .Values.podMonitor.interval }}
+      honorLabels: true # hangar_cluster_node_up has its own label "service"
       relabelings: # the alerts and dashboards of deploy/observability ask for it
         - {sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], targetLabel: service}
 {{- end }}
