@@ -67,7 +67,16 @@ podMonitor: # for the Prometheus Operator
   interval: 15s
   labels: {}
 
-# Settings of all processes, as in docs/config.md.
+# The pods of the Jobs that create secrets, the layout, and buckets and keys.
+jobs:
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+
+# Settings of all processes, as in docs/config.md. Here and in each service's env, a value may be
+# {valueFrom: {secretKeyRef: …}}. Each service also takes envFrom, extraVolumes, extraVolumeMounts and
+# podAnnotations, in the form of a pod's fields.
 env:
   HANGAR_LOG_LEVEL: INFO
 

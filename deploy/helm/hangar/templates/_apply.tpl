@@ -9,11 +9,8 @@
 
 {{/* The Secrets whose entries the file may name as environment variables. */}}
 {{- define "hangar.apply.envFrom" -}}
-{{- with .Values.apply.secrets }}
-envFrom:
-  {{- range . }}
-  - secretRef: {name: {{ . }}}
-  {{- end }}
+{{- range .Values.apply.secrets }}
+- secretRef: {name: {{ . }}}
 {{- end }}
 {{- end -}}
 
@@ -30,7 +27,7 @@ containers:
     {{- include "hangar.container" . | nindent 4 }}
     command: [/hangar]
     args: [--data=/secrets, apply, /apply/hangar.yaml, --prune={{ .root.Values.apply.prune }}]
-    {{- include "hangar.apply.envFrom" .root | nindent 4 }}
+    envFrom: {{- include "hangar.apply.envFrom" .root | nindent 6 }}
     {{- include "hangar.job.resources" . | nindent 4 }}
     volumeMounts:
       - {name: secrets, mountPath: /secrets, readOnly: true}

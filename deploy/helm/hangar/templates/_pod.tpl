@@ -42,13 +42,28 @@ securityContext:
 resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {memory: 256Mi}}
 {{- end -}}
 
-{{/* Variables: given is what the chart says, over which the operator's go. */}}
+{{/* The variables of a container. The service's env overrides the common env, which overrides the
+chart's own settings in given. */}}
 {{- define "hangar.env" -}}
-{{- $all := merge (dict) (.values.env | default dict) .root.Values.env .given -}}
+{{- $all := dict -}}
+{{- range list .given .root.Values.env (.values.env | default dict) }}
+{{- range $name, $value := . }}{{ $_ := set $all $name $value }}{{ end }}
+{{- end }}
 {{- range $name, $value := $all }}
 - name: {{ $name }}
-  value: {{ $value | toString | quote }}
+  {{- if kindIs "map" $value }}
+  valueFrom: {{ toJson $value.valueFrom }}
+  {{- else if kindIs "string" $value }}
+  value: {{ quote $value }}
+  {{- else }}{{/* toString would write 1000000 as 1e+06 */}}
+  value: {{ toJson $value | quote }}
+  {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* The entries of an optional list or map. It takes a service's values and the value's name. */}}
+{{- define "hangar.extra" -}}
+{{- with get (first .) (last .) }}{{ toYaml . }}{{ end }}
 {{- end -}}
 
 {{/* How a process finds and enters NATS. */}}

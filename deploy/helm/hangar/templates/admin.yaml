@@ -14,6 +14,7 @@ spec:
   template:
     metadata:
       labels: {{- include "hangar.selector" $of | nindent 8 }}
+      annotations: {{- include "hangar.extra" (list $values "podAnnotations") | nindent 8 }}
     spec:
       {{- include "hangar.pod" $of | nindent 6 }}
       {{- include "hangar.apart" $of | nindent 6 }}
@@ -35,6 +36,7 @@ spec:
               "HANGAR_ADMIN_ENDPOINT" (printf "%s://127.0.0.1:3903" (include "hangar.scheme" .))
             ) (include "hangar.admin.env" . | fromYaml) (include "hangar.client.env" $of | fromYaml) }}
             {{- include "hangar.env" (merge (dict "given" $given) $of) | nindent 12 }}
+          envFrom: {{- include "hangar.extra" (list $values "envFrom") | nindent 12 }}
           ports:
             - {name: admin, containerPort: 3903}
             - {name: ops, containerPort: 3905}
@@ -43,7 +45,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secrets, mountPath: /etc/hangar, readOnly: true}
+            {{- include "hangar.extra" (list $values "extraVolumeMounts") | nindent 12 }}
       volumes:
+        {{- include "hangar.extra" (list $values "extraVolumes") | nindent 8 }}
         {{- include "hangar.secret" $of | nindent 8 }}
   volumeClaimTemplates:
     {{- include "hangar.volume" $values.storage | nindent 4 }}

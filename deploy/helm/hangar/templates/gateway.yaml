@@ -14,6 +14,7 @@ spec:
   template:
     metadata:
       labels: {{- include "hangar.selector" $of | nindent 8 }}
+      annotations: {{- include "hangar.extra" (list $values "podAnnotations") | nindent 8 }}
     spec:
       {{- include "hangar.pod" $of | nindent 6 }}
       topologySpreadConstraints:
@@ -31,6 +32,7 @@ spec:
             {{- include "hangar.zone" . | nindent 12 }}
             {{- $given := merge (dict "HANGAR_S3_DRAIN" $values.drain) (include "hangar.s3.env" . | fromYaml) (include "hangar.client.env" $of | fromYaml) }}
             {{- include "hangar.env" (merge (dict "given" $given) $of) | nindent 12 }}
+          envFrom: {{- include "hangar.extra" (list $values "envFrom") | nindent 12 }}
           ports:
             - {name: s3, containerPort: 3900}
             - {name: sites, containerPort: 3902}
@@ -40,8 +42,12 @@ spec:
           resources: {{- toYaml $values.resources | nindent 12 }}
           volumeMounts:
             - {name: secrets, mountPath: /etc/hangar, readOnly: true}
+            - {name: spool, mountPath: /tmp} # blocks of slow clients
+            {{- include "hangar.extra" (list $values "extraVolumeMounts") | nindent 12 }}
       volumes:
+        {{- include "hangar.extra" (list $values "extraVolumes") | nindent 8 }}
         {{- include "hangar.secret" $of | nindent 8 }}
+        - {name: spool, emptyDir: {}}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

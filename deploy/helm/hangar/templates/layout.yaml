@@ -1,17 +1,18 @@
 {{- /* Gives a new cluster its layout and its first key, once its nodes are there. A layout
 that is there stays. The name follows the content, since a Job cannot be changed. */}}
 {{- if eq .Values.mode "cluster" }}
-{{- $of := dict "root" . "service" "layout" "image" "hangar-admin" "values" dict }}
+{{- $of := dict "root" . "service" "layout" "image" "hangar-admin" "values" (get .Values "jobs" | default dict) }}
 {{- $pod := include "hangar.layout.pod" $of }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "hangar.metadata" (merge (dict "suffix" (printf "layout-%s" ($pod | sha256sum | trunc 8))) $of) | nindent 2 }}
+  {{- include "hangar.metadata" (merge (dict "suffix" (printf "layout-%s" (print $pod (toJson $of.values) | sha256sum | trunc 8))) $of) | nindent 2 }}
 spec:
   backoffLimit: 20
   template:
     metadata:
       labels: {{- include "hangar.selector" $of | nindent 8 }}
+      annotations: {{- include "hangar.extra" (list $of.values "podAnnotations") | nindent 8 }}
     spec: {{- $pod | nindent 6 }}
 {{- end }}
 

@@ -2,7 +2,7 @@
 do on NATS, which follows the version. What is there stays; nothing here deletes it. */}}
 {{- if .Values.secrets.create }}
 {{- $name := include "hangar.name" . }}
-{{- $of := dict "root" . "service" "secrets" "suffix" "secrets" "image" "hangar-admin" "values" dict }}
+{{- $of := dict "root" . "service" "secrets" "suffix" "secrets" "image" "hangar-admin" "values" (get .Values "jobs" | default dict) }}
 {{- $hook := "helm.sh/hook: pre-install,pre-upgrade\nhelm.sh/hook-delete-policy: before-hook-creation,hook-succeeded" }}
 apiVersion: v1
 kind: ServiceAccount
@@ -50,6 +50,7 @@ spec:
   template:
     metadata:
       labels: {{- include "hangar.selector" $of | nindent 8 }}
+      annotations: {{- include "hangar.extra" (list $of.values "podAnnotations") | nindent 8 }}
     spec:
       {{- include "hangar.pod" $of | replace "automountServiceAccountToken: false" "automountServiceAccountToken: true" | nindent 6 }}
       serviceAccountName: {{ $name }}-secrets

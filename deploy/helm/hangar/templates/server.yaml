@@ -16,9 +16,11 @@ spec:
   template:
     metadata:
       labels: {{- include "hangar.selector" $of | nindent 8 }}
-      {{- if $file }}
-      annotations: {checksum/apply: {{ $file | sha256sum | quote }}} # a changed file restarts the pod
-      {{- end }}
+      annotations:
+        {{- include "hangar.extra" (list $values "podAnnotations") | nindent 8 }}
+        {{- if $file }}
+        checksum/apply: {{ $file | sha256sum | quote }} # a changed file restarts the pod
+        {{- end }}
     spec:
       {{- include "hangar.pod" $of | nindent 6 }}
       terminationGracePeriodSeconds: 120
@@ -35,9 +37,11 @@ spec:
             {{- $given = merge $given (dict "HANGAR_APPLY_FILE" "/apply/hangar.yaml" "HANGAR_APPLY_PRUNE" (toString .Values.apply.prune)) }}
             {{- end }}
             {{- include "hangar.env" (merge (dict "given" $given) $of) | nindent 12 }}
-          {{- if $file }}
-          {{- include "hangar.apply.envFrom" . | nindent 10 }}
-          {{- end }}
+          envFrom:
+            {{- include "hangar.extra" (list $values "envFrom") | nindent 12 }}
+            {{- if $file }}
+            {{- include "hangar.apply.envFrom" . | nindent 12 }}
+            {{- end }}
           ports:
             - {name: s3, containerPort: 3900}
             - {name: sites, containerPort: 3902}
@@ -54,15 +58,15 @@ spec:
             {{- if $file }}
             - {name: apply, mountPath: /apply, readOnly: true}
             {{- end }}
-      {{- if or .Values.tls $file }}
+            {{- include "hangar.extra" (list $values "extraVolumeMounts") | nindent 12 }}
       volumes:
+        {{- include "hangar.extra" (list $values "extraVolumes") | nindent 8 }}
         {{- if .Values.tls }}
         {{- include "hangar.secret" (dict "root" . "service" "gateway") | nindent 8 }}
         {{- end }}
         {{- if $file }}
         {{- include "hangar.apply.volume" . | nindent 8 }}
         {{- end }}
-      {{- end }}
   volumeClaimTemplates:
     {{- include "hangar.volume" $values.storage | nindent 4 }}
 {{- end }}

@@ -28,6 +28,7 @@ spec:
   template:
     metadata:
       labels: {{- include "hangar.selector" $of | nindent 8 }}
+      annotations: {{- include "hangar.extra" (list $values "podAnnotations") | nindent 8 }}
     spec:
       {{- include "hangar.pod" $of | nindent 6 }}
       {{- include "hangar.apart" $of | nindent 6 }}
@@ -57,6 +58,7 @@ spec:
             {{- include "hangar.zone" $ | nindent 12 }}
             {{- include "hangar.env" (merge (dict "given" (include "hangar.client.env" $of | fromYaml)) $of) | nindent 12 }}
             {{- end }}
+          envFrom: {{- include "hangar.extra" (list $values "envFrom") | nindent 12 }}
           ports:
             - {name: ops, containerPort: 3905}
             {{- if eq $service "nats" }}
@@ -68,7 +70,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secrets, mountPath: /etc/hangar, readOnly: true}
+            {{- include "hangar.extra" (list $values "extraVolumeMounts") | nindent 12 }}
       volumes:
+        {{- include "hangar.extra" (list $values "extraVolumes") | nindent 8 }}
         {{- include "hangar.secret" $of | nindent 8 }}
   volumeClaimTemplates:
     {{- include "hangar.volume" $values.storage | nindent 4 }}
