@@ -1,7 +1,8 @@
 // Package blockstream moves object content between the gateway and the block nodes. A Writer splits
 // content into blocks, encrypts and stores them, and lists their hashes in a manifest. A reader
 // fetches the blocks in order, with read-ahead. Writers and readers keep several blocks in flight,
-// within memory budgets that all requests share.
+// within memory budgets that all requests share. When a budget runs low, transfers that wait for a
+// slow client move their block to the spool.
 //
 // The package does not read or write object rows: package objects commits the manifests.
 package blockstream
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/gateway/internal/spool"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -20,12 +22,13 @@ import (
 )
 
 // Config holds the limits of a Pipeline. The fields are documented in objects.Config, which
-// supplies their defaults. Only the field While may be left unset.
+// supplies their defaults. Only the fields While and Spool may be left unset.
 type Config struct {
 	BlockBytes              int64
 	PageBlocks              int
 	WriteWindow, ReadWindow int
 	WriteMemory, ReadMemory int64
+	Spool                   *spool.Dir
 	ClaimAfter              time.Duration
 	While                   func(context.Context, metaapi.RowKey) (_ context.Context, done func())
 	Now                     func() time.Time
@@ -55,6 +58,15 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 
 // InUse returns the number of blocks that writers and readers hold in the shared memory budgets.
 func (p *Pipeline) InUse() int64 { return p.buffers.pool.Used() + p.reads.pool.Used() }
+
+// overflow returns a spool file for a transfer that waits for its client, or nil if the transfer
+// keeps its block in memory. Such transfers may use half of a budget.
+func (p *Pipeline) overflow(memory *tokens) *spool.File {
+	if p.cfg.Spool == nil || memory.pool.Used() <= memory.capacity/2 {
+		return nil
+	}
+	return p.cfg.Spool.Create()
+}
 
 // Cipher encrypts the blocks of one object. The zero value leaves them in plaintext.
 type Cipher struct {

@@ -14,15 +14,19 @@ import (
 // tokens is a semaphore that bounds the number of blocks in memory across all requests. Each token
 // is charged to the tenant (access key) in a context, and must be released with a context of the
 // same tenant.
-type tokens struct{ pool *fairshare.Pool }
-
-func newTokens(memory, blockBytes int64) *tokens {
-	return &tokens{fairshare.New(max(1, memory/blockBytes))}
+type tokens struct {
+	pool     *fairshare.Pool
+	capacity int64
 }
 
-// memoryWait is how long a request waits for a memory token while no token is released. Stalled
-// clients hold tokens, and must not make other clients hang. On slow links tokens are released
-// slowly, and every waiter gets its turn.
+func newTokens(memory, blockBytes int64) *tokens {
+	capacity := max(1, memory/blockBytes)
+	return &tokens{fairshare.New(capacity), capacity}
+}
+
+// memoryWait is how long a request waits for a memory token while no token is released. Without a
+// spool, stalled clients hold tokens, and must not make other clients hang. On slow links tokens
+// are released slowly, and every waiter gets its turn.
 const memoryWait = 30 * time.Second
 
 // acquire waits for a token. The caller must not already hold a token, or two callers could wait

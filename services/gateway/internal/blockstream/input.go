@@ -19,13 +19,8 @@ type Input struct {
 // ReadFirst waits for a buffer and reads the first block of r into it, leaving room for the
 // encryption overhead of the cipher c.
 func (p *Pipeline) ReadFirst(ctx context.Context, r io.Reader, c Cipher) (Input, error) {
-	buf, err := p.buffers.get(ctx)
+	buf, n, ended, err := p.receive(ctx, r, c.PlaintextCapacity(p.buffers.blockBytes))
 	if err != nil {
-		return Input{}, err
-	}
-	n, ended, err := Fill(r, buf[:c.PlaintextCapacity(len(buf))])
-	if err != nil {
-		p.buffers.recycle(ctx, buf)
 		return Input{}, err
 	}
 	return Input{p, r, buf, n, ended}, nil

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
+	"hangar.example/hangar.git/services/gateway/internal/spool"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -126,6 +128,7 @@ type reader struct {
 	ahead       *manifestPage // the next page, which is being prefetched
 	window      []*fetch      // requested blocks, in order
 	width       int           // target length of window: see adapt
+	slow        bool          // the client took long over the last block
 	current     *fetch        // the block that the caller is reading
 	rest        []byte        // the unread bytes of current
 	err         error         // returned by all further reads
@@ -140,8 +143,15 @@ type manifestPage struct {
 	ready    sync.WaitGroup
 }
 
+// position is the state from which a reader derives its next request.
+type position struct {
+	manifests         []record.Manifest
+	skip, unrequested int64
+}
+
 // fetch is a requested block. plain and err are valid once arrived is done.
 type fetch struct {
+	from     position // of the reader before this request
 	hash     object.Hash
 	place    clientkey.Place
 	plain    []byte
@@ -169,9 +179,8 @@ func (r *reader) Read(p []byte) (int, error) {
 func (r *reader) WriteTo(w io.Writer) (total int64, err error) {
 	for {
 		if len(r.rest) > 0 {
-			n, err := w.Write(r.rest)
+			n, err := r.writeBlock(w)
 			total += int64(n)
-			r.rest = r.rest[n:]
 			if err != nil {
 				return total, err
 			}
@@ -182,6 +191,30 @@ func (r *reader) WriteTo(w io.Writer) (total int64, err error) {
 			return total, err
 		}
 	}
+}
+
+// slowBlock is the time per block above which a client gains nothing from read-ahead.
+const slowBlock = 10 * time.Second
+
+// writeBlock writes the rest of the current block to w. If the block goes to the spool, the reader
+// holds no memory until the client has caught up.
+func (r *reader) writeBlock(w io.Writer) (n int, err error) {
+	began, spooled := time.Now(), false
+	client, canSpool := w.(spool.Writer)
+	if canSpool {
+		n, spooled, err = client.WriteOrSpool(r.rest, func() *spool.File { return r.p.overflow(r.memory) })
+	} else {
+		n, err = w.Write(r.rest)
+	}
+	r.rest = r.rest[n:]
+	if spooled {
+		r.release()
+		if err = client.Drain(); err != nil {
+			return n, r.finish(err)
+		}
+	}
+	r.slow = spooled || time.Since(began) > slowBlock
+	return n, err
 }
 
 // Close cancels the fetches in flight and releases the reader's memory.
@@ -198,6 +231,16 @@ func (r *reader) finish(err error) error {
 	if r.err == nil {
 		r.err = err
 	}
+	r.release()
+	return r.err
+}
+
+// release frees the current block and the read-ahead. The next request repeats the read-ahead.
+func (r *reader) release() {
+	if len(r.window) > 0 {
+		from := r.window[0].from
+		r.manifests, r.skip, r.unrequested = from.manifests, from.skip, from.unrequested
+	}
 	r.rest = nil
 	r.drop(r.current)
 	r.current = nil
@@ -209,7 +252,6 @@ func (r *reader) finish(err error) error {
 	if r.ahead != nil {
 		r.ahead.ready.Wait()
 	}
-	return r.err
 }
 
 // drop releases the memory of a fetched block.
@@ -257,14 +299,17 @@ func (r *reader) advance() error {
 	return nil
 }
 
-// minWidth is the smallest window: the block being read and the next one.
+// minWidth is the smallest window with read-ahead: the block being read and the next one.
 const minWidth = 2
 
 // adapt widens the window while the client waits for blocks, and narrows it while blocks wait for
-// the client. A slow client thus holds little memory.
+// the client. A slow client gets no read-ahead.
 func (r *reader) adapt() {
 	switch {
+	case r.slow:
+		r.width = 1
 	case len(r.window) == 0:
+		r.width = max(r.width, min(minWidth, r.p.cfg.ReadWindow))
 	case r.window[0].inFlight.Load():
 		r.width = r.p.cfg.ReadWindow
 	case r.width > minWidth && !slices.ContainsFunc(r.window, func(f *fetch) bool { return f.inFlight.Load() }):
@@ -285,6 +330,7 @@ func (r *reader) requestNext() (bool, error) {
 		return false, err
 	}
 	f := &fetch{lo: r.skip % m.BlockBytes, size: min(m.BlockBytes, m.Size-block*m.BlockBytes)}
+	f.from = position{r.manifests, r.skip, r.unrequested}
 	f.place = r.place(m.ID, block, block == m.Blocks()-1)
 	if list.page.Data != nil {
 		f.inline, f.lo, f.size = true, r.skip, m.Size

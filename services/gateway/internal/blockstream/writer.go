@@ -113,11 +113,9 @@ func (w *Writer) WriteAll(in Input, limit int64) error {
 			return nil
 		}
 		var err error
-		if buf, err = w.p.buffers.get(w.ctx); err != nil {
+		if buf, n, ended, err = w.p.receive(w.ctx, r, w.room); errors.Is(err, context.Canceled) {
 			return w.failure(err)
-		}
-		if n, ended, err = Fill(r, buf[:w.room]); err != nil {
-			w.p.buffers.recycle(w.ctx, buf)
+		} else if err != nil {
 			return err
 		}
 	}

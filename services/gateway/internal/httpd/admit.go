@@ -28,8 +28,9 @@ type lease struct {
 	// tenant is the access key that the request's resources are charged to. Admit sets both tenant
 	// and unprotect.
 	tenant    fairshare.Tenant
-	unprotect func() // nil while the request has no slot
-	documents int64  // bytes
+	unprotect func()          // nil while the request has no slot
+	slot      *fairshare.Pool // the pool that the slot belongs to
+	documents int64           // bytes
 }
 
 // Admit takes a request slot for an access key, or for anonymous callers if keyID is empty. Admit
@@ -48,7 +49,7 @@ func (r *Request) Admit(ctx context.Context, keyID string) (context.Context, err
 			unprotect()
 			return ctx, fault.Wrap(fault.Overloaded, err, "no request slot")
 		}
-		l.unprotect = unprotect
+		l.unprotect, l.slot = unprotect, l.s.slots
 	}
 	return fairshare.WithTenant(ctx, l.tenant), nil
 }
@@ -60,6 +61,15 @@ func (l *lease) takeSlot(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
 	return l.s.slots.AcquireOne(ctx, l.tenant)
+}
+
+// BeginDownload exchanges the request's slot for a download slot, if one is free. It is for
+// responses that may take hours, and whose content has a memory budget of its own.
+func (r *Request) BeginDownload() {
+	if l := r.lease; l != nil && l.slot == l.s.slots && l.s.downloads.Try(l.tenant, 1) {
+		l.s.slots.Release(l.tenant, 1)
+		l.slot = l.s.downloads
+	}
 }
 
 // ReserveDocument waits until the request may hold a body of the given size in memory. A handler
@@ -83,7 +93,7 @@ func (l *lease) release() {
 		l.s.documents.Release(l.tenant, l.documents)
 	}
 	if l.unprotect != nil {
-		l.s.slots.Release(l.tenant, 1)
+		l.slot.Release(l.tenant, 1)
 		l.unprotect()
 	}
 }

@@ -26,6 +26,31 @@ const (
 type conn struct {
 	net.Conn
 	gentle atomic.Bool
+	// sending is set while writes go through sender.
+	sending atomic.Bool
+	sender  sender
+}
+
+// startSending routes writes through the sender, which manages the write deadline, until the next
+// call of SetWriteDeadline. fasthttp makes that call before each response.
+func (c *conn) startSending(stall time.Duration) *sender {
+	c.sender.socket, c.sender.stall = c.Conn, stall
+	c.sending.Store(true)
+	return &c.sender
+}
+
+// SetWriteDeadline implements net.Conn.
+func (c *conn) SetWriteDeadline(t time.Time) error {
+	c.sending.Store(false)
+	return c.Conn.SetWriteDeadline(t)
+}
+
+// Write implements net.Conn.
+func (c *conn) Write(p []byte) (int, error) {
+	if c.sending.Load() {
+		return c.sender.Write(p)
+	}
+	return c.Conn.Write(p)
 }
 
 // Close implements net.Conn. Closing a second time ends the reading away.

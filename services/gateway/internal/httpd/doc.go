@@ -114,6 +114,8 @@ type Config struct {
 	// MaxRequests is how many requests of one access key are served at once, the
 	// sending of their responses included. A third more is kept for other keys.
 	MaxRequests int
+	// MaxDownloads is the same limit for downloads: see Request.BeginDownload.
+	MaxDownloads int
 	// MaxParked is the same limit for parked requests.
 	MaxParked int
 	// MaxIdleConns limits the connections that have no admitted or parked request:
@@ -138,6 +140,7 @@ type Config struct {
 // withDefaults fills unset limits.
 func (c Config) withDefaults() Config {
 	def(&c.MaxRequests, 512)
+	def(&c.MaxDownloads, 6*c.MaxRequests)
 	def(&c.MaxParked, 16<<10)
 	def(&c.MaxIdleConns, max(2048, 4*c.MaxRequests))
 	def(&c.HeaderBytes, 16<<10)

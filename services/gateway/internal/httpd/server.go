@@ -38,6 +38,11 @@ const aheadBytes = 1
 // until the client has it all is worth a slot, and a deadline that moves along.
 const bigBody = 64 << 10
 
+// proxyStallFactor extends the stall timeout of responses to a proxy, which reads in bursts of
+// megabytes however steadily its client reads. A client gains nothing by posing as a proxy, because
+// it could as well read slowly.
+const proxyStallFactor = 10
+
 // Server serves one API on one listener.
 type Server struct {
 	cfg     Config
@@ -49,8 +54,10 @@ type Server struct {
 	// slots has one unit for each admitted request, documents one for each byte of
 	// a large body in memory.
 	slots, documents *fairshare.Pool
-	copies           sync.Pool
-	conns            connTable
+	// downloads has one unit for each request that has given up its slot in BeginDownload.
+	downloads *fairshare.Pool
+	copies    sync.Pool
+	conns     connTable
 	// base is the parent of every request's context; Serve sets it before it
 	// accepts.
 	base context.Context
@@ -71,8 +78,10 @@ func New(cfg Config, h Handler, log *slog.Logger) *Server {
 	s := &Server{
 		cfg: cfg, handler: h, log: log,
 		slots: fairshare.PerTenant(int64(cfg.MaxRequests)), documents: fairshare.New(documentBytes),
-		parked:  parking{places: fairshare.PerTenant(int64(cfg.MaxParked))},
-		methods: slices.Concat(fiber.DefaultMethods, cfg.Methods), longest: math.MaxInt,
+		// A download needs up to two descriptors: its socket and a spool file.
+		downloads: fairshare.PerTenant(int64(min(uint64(cfg.MaxDownloads), connlimit.MaxOpenFiles()/6))),
+		parked:    parking{places: fairshare.PerTenant(int64(cfg.MaxParked))},
+		methods:   slices.Concat(fiber.DefaultMethods, cfg.Methods), longest: math.MaxInt,
 	}
 	s.copies.New = func() any { return new([copyBytes]byte) }
 	s.app = fiber.New(fiber.Config{
@@ -282,6 +291,9 @@ func (s *Server) write(c *fasthttp.RequestCtx, r *Request, resp *Response) {
 		resp.close()
 	case resp.Stream != nil:
 		done, moving := resp.Done, deadline{conn: c.Conn(), stall: s.cfg.StallTimeout}
+		if r.Header(fasthttp.HeaderXForwardedFor) != "" {
+			moving.stall *= proxyStallFactor
+		}
 		if done == nil {
 			done = func(int64, error) {}
 		}

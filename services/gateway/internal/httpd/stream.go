@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io"
 	"sync"
+
+	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
 // errLong: a stream offered more than it had announced.
@@ -46,7 +48,12 @@ func (s *stream) Read(p []byte) (int, error) {
 
 // WriteTo implements io.WriterTo.
 func (s *stream) WriteTo(w io.Writer) (int64, error) {
-	out := &limited{s: s, w: w}
+	body := &limited{s: s, w: w}
+	out := io.Writer(body)
+	if c, ok := connlimit.Find[*conn](s.deadline.conn); ok && s.left > writeBytes {
+		out = spoolingWriter{body, c.startSending(s.deadline.stall)}
+		s.deadline.conn = nil // the sender sets the deadlines
+	}
 	if from, ok := s.src.(io.WriterTo); ok {
 		_, s.err = from.WriteTo(out)
 	} else {

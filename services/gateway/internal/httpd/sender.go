@@ -1,0 +1,157 @@
+package httpd
+
+import (
+	"errors"
+	"net"
+	"os"
+	"runtime"
+	"time"
+
+	"hangar.example/hangar.git/services/gateway/internal/spool"
+)
+
+const (
+	// spoolPoll is the interval at which a blocked write offers its data to the spool.
+	spoolPoll = 100 * time.Millisecond
+	// stallPolls is how often a blocked write checks for progress within one stall timeout.
+	stallPolls = 8
+	// drainBytes is the memory that a response needs while it is sent from the spool.
+	drainBytes = 16 << 10
+	// minUnsent and maxUnsent bound the unsent data that the kernel may queue for a connection.
+	minUnsent, maxUnsent = 32 << 10, 4 << 20
+)
+
+// sender writes a large response to a socket. It works below TLS, where a write can be resumed
+// after a timeout. The sender can thus tell a slow client from a stalled one, and move the rest of
+// a blocked write to the spool. Only the connection's goroutine uses it.
+type sender struct {
+	socket net.Conn
+	stall  time.Duration
+	wakeAt time.Time // the socket's write deadline
+
+	overflow func() *spool.File // see spool.Writer; nil if the current write cannot be spooled
+	backlog  *spool.File        // data that must be sent before any other; may be nil
+
+	// credit grows with the data that the client accepts promptly, and unsentLimit follows it.
+	credit, unsentLimit int
+	blocked             bool // the current write has waited for the client
+}
+
+// begin prepares for a write, which TLS may split into several calls of Write.
+func (s *sender) begin(overflow func() *spool.File) {
+	s.overflow, s.wakeAt, s.blocked = overflow, time.Time{}, false
+	// Linux would otherwise queue up to 4 MiB for each paused client.
+	if limit := max(minUnsent, s.credit/8); limit != s.unsentLimit {
+		s.unsentLimit = limit
+		limitUnsent(s.socket, limit)
+	}
+}
+
+// end completes a write of n bytes.
+func (s *sender) end(n int) {
+	s.overflow, s.wakeAt = nil, time.Time{}
+	if s.blocked {
+		s.credit /= 2
+	} else {
+		s.credit = min(s.credit+n, 8*maxUnsent)
+	}
+}
+
+// Write implements io.Writer. It fails if the client accepts nothing for the stall timeout.
+func (s *sender) Write(p []byte) (sent int, err error) {
+	progress, queued := time.Now(), 0
+	for {
+		if s.backlog != nil {
+			if s.backlog.Append(p[sent:]) {
+				return len(p), nil
+			}
+			if _, err := s.drain(); err != nil {
+				return sent, err
+			}
+			progress = time.Now()
+		}
+		n, err := s.writeSome(p[sent:])
+		if sent += n; err != nil || sent == len(p) {
+			return sent, err
+		}
+		s.blocked = true
+		// A client may read from the kernel's queue for minutes before there is room for more.
+		if now := queuedBytes(s.socket); n > 0 || now != queued {
+			progress, queued = time.Now(), now
+		} else if time.Since(progress) >= s.stall {
+			return sent, os.ErrDeadlineExceeded
+		}
+		if s.overflow != nil {
+			s.backlog = s.overflow()
+		}
+	}
+}
+
+// writeSome writes as much of p as the socket accepts until the next poll is due.
+func (s *sender) writeSome(p []byte) (int, error) {
+	if runtime.GOOS == "windows" { // where an interrupted write does not report how much it sent
+		if err := s.socket.SetWriteDeadline(time.Now().Add(s.stall)); err != nil {
+			return 0, err
+		}
+		return s.socket.Write(p[:min(len(p), drainBytes)])
+	}
+	if s.wakeAt.IsZero() {
+		interval := s.stall / stallPolls
+		if s.overflow != nil {
+			interval = min(interval, spoolPoll)
+		}
+		s.wakeAt = time.Now().Add(interval)
+		if err := s.socket.SetWriteDeadline(s.wakeAt); err != nil {
+			return 0, err
+		}
+	}
+	n, err := s.socket.Write(p)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		s.wakeAt, err = time.Time{}, nil
+	}
+	return n, err
+}
+
+// drain sends the backlog and closes it. After an error, drain returns the number of unsent bytes.
+func (s *sender) drain() (unsent int, err error) {
+	backlog := s.backlog
+	s.backlog, s.overflow = nil, nil
+	defer backlog.Close()
+	for buf := make([]byte, drainBytes); backlog.Len() > 0 && err == nil; {
+		var n int
+		if n, err = backlog.Read(buf); err == nil {
+			_, err = s.Write(buf[:n])
+		}
+	}
+	return backlog.Len(), err
+}
+
+// spoolingWriter is the spool.Writer to which the source of a large response writes itself.
+type spoolingWriter struct {
+	*limited
+	sender *sender
+}
+
+func (w spoolingWriter) Write(p []byte) (int, error) {
+	n, _, err := w.WriteOrSpool(p, nil)
+	return n, err
+}
+
+// WriteOrSpool implements spool.Writer.
+func (w spoolingWriter) WriteOrSpool(p []byte, overflow func() *spool.File) (n int, spooled bool, err error) {
+	w.sender.begin(overflow)
+	n, err = w.limited.Write(p)
+	w.sender.end(n)
+	if err != nil && w.sender.backlog != nil {
+		w.sender.backlog.Close()
+		w.sender.backlog = nil
+	}
+	return n, w.sender.backlog != nil, err
+}
+
+// Drain implements spool.Writer.
+func (w spoolingWriter) Drain() error {
+	unsent, err := w.sender.drain()
+	w.s.account(-int(min(int64(unsent), w.s.sent))) // unsent includes the overhead of TLS
+	return err
+}
