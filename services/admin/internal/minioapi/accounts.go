@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/iam"
@@ -65,6 +66,26 @@ func (c *call) parseLimit(text json.RawMessage) (*policy.Document, error) {
 // create.
 const maxOwnAccounts = 1000
 
+// Every process holds all service accounts in memory, so their fields are bounded too.
+const (
+	maxAccountNameBytes = 128
+	maxDescriptionBytes = 1 << 10
+	maxOwnPolicyBytes   = 4 << 10
+)
+
+// checkAccountSize refuses new values of a service account that are too long.
+func (c *call) checkAccountSize(set iam.ServiceAccount) error {
+	switch {
+	case set.Name != nil && len(*set.Name) > maxAccountNameBytes:
+		return fault.New(fault.Invalid, "the name of a service account has at most %d bytes", maxAccountNameBytes)
+	case set.Description != nil && len(*set.Description) > maxDescriptionBytes:
+		return fault.New(fault.Invalid, "the description of a service account has at most %d bytes", maxDescriptionBytes)
+	case c.ownOnly && set.Limit != nil && *set.Limit != nil && len((*set.Limit).String()) > maxOwnPolicyBytes:
+		return fault.New(fault.Invalid, "the policy of a service account has at most %d bytes, unless an administrator sets it", maxOwnPolicyBytes)
+	}
+	return nil
+}
+
 func addAccount(c *call) (any, error) {
 	in, err := body[struct {
 		Policy                                                       json.RawMessage
@@ -99,6 +120,9 @@ func addAccount(c *call) (any, error) {
 	}
 	if in.Description != "" {
 		set.Description = &in.Description
+	}
+	if err := c.checkAccountSize(set); err != nil {
+		return nil, err
 	}
 	k, err := c.Ops.IAM().CreateServiceAccount(c.ctx, in.TargetUser, in.AccessKey, set)
 	if err != nil {
@@ -148,6 +172,9 @@ func updateAccount(c *call) (any, error) {
 			return nil, err
 		}
 		set.Limit = &limit
+	}
+	if err := c.checkAccountSize(set); err != nil {
+		return nil, err
 	}
 	return noContent{}, c.Ops.IAM().UpdateServiceAccount(c.ctx, c.arg("accessKey"), set)
 }
@@ -206,7 +233,7 @@ func listAccounts(c *call) (any, error) {
 }
 
 func listAccountsOfAll(c *call) (any, error) {
-	users := c.in.Query["users"]
+	users := slices.Compact(slices.Sorted(slices.Values(c.in.Query["users"])))
 	if c.arg("all") == "true" {
 		for _, k := range c.view.Keys() {
 			if k.Parent == "" {

@@ -39,9 +39,10 @@ const (
 	// says that there is more.
 	MaxPageItems = 10_000
 	MaxPageBytes = 8 << 20
-	// maxPagePages bounds how many pages of rows one search goes through for what
-	// its filters select.
-	maxPagePages = 100
+	// maxScanRows bounds the rows that all searches of a request read, whether or not their filters
+	// select them. Every scanRowBytes of data count as one more row.
+	maxScanRows  = 100_000
+	scanRowBytes = 1 << 10
 )
 
 const (

@@ -96,6 +96,9 @@ type Found struct {
 type Room struct {
 	Items int
 	Bytes int64
+	// scanned counts the rows that range searches have read, and skipped the single items that
+	// filters have rejected. maxScanRows bounds each count.
+	scanned, skipped int
 }
 
 // NewRoom is that of an answer that is empty so far.
@@ -132,7 +135,12 @@ func (s *Service) Search(ctx context.Context, bucket object.BucketID, q Search, 
 	if !q.Conflicts {
 		w.limit = int(min(limit+1, metaapi.MaxScanLimit))
 	}
-	for pages := 0; !w.over; pages++ {
+	defer func() { room.scanned += w.scanned }()
+	for !w.over {
+		exhausted := room.scanned+w.scanned >= maxScanRows
+		if exhausted { // only find the key at which the client continues
+			w.limit, w.r.Bodies = 1, false
+		}
 		page, err := w.next(ctx)
 		if err != nil {
 			return f, err
@@ -140,7 +148,7 @@ func (s *Service) Search(ctx context.Context, bucket object.BucketID, q Search, 
 		keep := make([]entry, 0, len(page))
 		for _, e := range page {
 			switch {
-			case pages == maxPagePages: // whatever it is: enough for one answer
+			case exhausted:
 				f.More, f.Next = true, e.sort
 			case !q.selects(e.head), q.Reverse && !reverseStarts && q.Start != nil && e.sort == *q.Start:
 				continue
@@ -175,7 +183,13 @@ func (q *Search) selects(h record.ItemHead) bool {
 
 func (s *Service) searchOne(ctx context.Context, bucket object.BucketID, q Search, room *Room) (f Found, err error) {
 	set, err := s.get(ctx, Name{bucket, q.Partition, *q.Start})
-	if err != nil || set == nil || !q.selects(record.ItemHead{Counters: record.CountItem(set)}) {
+	if err != nil || set == nil {
+		return f, err
+	}
+	if !q.selects(record.ItemHead{Counters: record.CountItem(set)}) {
+		if room.skipped += size(set) / scanRowBytes; room.skipped > maxScanRows {
+			err = fault.Wrap(fault.Invalid, ErrTooLarge, "the searches read more than %d bytes: ask for less at once", maxScanRows*scanRowBytes)
+		}
 		return f, err
 	}
 	if !room.take(int64(size(set)) + itemOverhead) {
@@ -233,6 +247,7 @@ type walk struct {
 	last    string
 	started bool
 	over    bool
+	scanned int // see maxScanRows
 }
 
 func (s *Service) walk(bucket object.BucketID, q *Search) *walk {
@@ -255,6 +270,9 @@ func (w *walk) next(ctx context.Context) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, e := range page.Entries {
+		w.scanned += 1 + (len(e.Head)+len(e.Body))/scanRowBytes
+	}
 	rows, err := w.s.entries(w.r.Bucket, w.r.Key, page.Entries)
 	if err != nil {
 		return nil, err
@@ -266,6 +284,19 @@ func (w *walk) next(ctx context.Context) ([]entry, error) {
 		w.started, w.last = true, page.Entries[len(page.Entries)-1].Sub
 	}
 	return rows, nil
+}
+
+// span is a range of sort keys that includes both of its ends.
+type span struct{ first, last string }
+
+// skip moves a forward walk to the end of the spans that it has entered.
+func (w *walk) skip(spans []span) {
+	for _, s := range spans {
+		if s.first <= w.last && w.last < s.last {
+			w.last = s.last
+		}
+	}
+	w.over = w.over || !strings.HasPrefix(w.last, w.r.Prefix) || w.r.To != "" && w.last >= w.r.To
 }
 
 func (s *Service) entries(bucket object.BucketID, partition string, page []metaapi.Entry) ([]entry, error) {

@@ -233,9 +233,10 @@ func (s *Service) DeleteBatch(ctx context.Context, bucket object.BucketID, all [
 	defer leave()
 	var done tally
 	deleted := make([]int, len(all))
+	cleared := map[string][]span{}
 	for i := range all {
 		before := done.written
-		if err := s.deleteRange(ctx, bucket, &all[i], &done); err != nil {
+		if err := s.deleteRange(ctx, bucket, &all[i], cleared, &done); err != nil {
 			return nil, done.partial(err, "search %d of the batch's %d was not finished; %d items are deleted, %d may be", i+1, len(all), done.written, done.unknown)
 		}
 		deleted[i] = done.written - before
@@ -243,7 +244,9 @@ func (s *Service) DeleteBatch(ctx context.Context, bucket object.BucketID, all [
 	return deleted, nil
 }
 
-func (s *Service) deleteRange(ctx context.Context, bucket object.BucketID, q *Search, t *tally) error {
+// deleteRange deletes the items of one search. cleared holds the spans that the batch has finished,
+// by partition key, so that overlapping searches do not scan the same tombstones again.
+func (s *Service) deleteRange(ctx context.Context, bucket object.BucketID, q *Search, cleared map[string][]span, t *tally) error {
 	if q.Single {
 		name := Name{bucket, q.Partition, *q.Start}
 		set, err := s.get(ctx, name)
@@ -253,12 +256,16 @@ func (s *Service) deleteRange(ctx context.Context, bucket object.BucketID, q *Se
 		return s.writeMany(ctx, []*change{deletion(name, set.Context())}, t)
 	}
 	w := s.walk(bucket, q)
-	w.limit = sliceRows
-	for !w.over {
+	earlier := cleared[q.Partition]
+	if w.limit = sliceRows; len(earlier) > 0 {
+		w.limit = sliceRows / 16
+	}
+	for ; !w.over; w.limit = min(2*w.limit, sliceRows) {
 		page, err := w.next(ctx)
 		if err != nil {
 			return err
 		}
+		w.skip(earlier)
 		var all []*change
 		for _, e := range page {
 			if e.head.Counters.Entries > 0 {
@@ -272,6 +279,7 @@ func (s *Service) deleteRange(ctx context.Context, bucket object.BucketID, q *Se
 			return err
 		}
 	}
+	cleared[q.Partition] = append(earlier, span{max(w.r.Prefix, text(q.Start)), w.last})
 	return nil
 }
 
