@@ -128,6 +128,7 @@ func (s *guest) announce(welcome, notice string) error {
 	if err := datadir.WriteAccess(s.c.Dir, a); err != nil {
 		return err
 	}
+	a = s.c.advertised(a)
 	fmt.Fprint(s.c.Out, "\nHangar is ready.\n\n")
 	if serves {
 		fmt.Fprintf(s.c.Out, "  S3 endpoint   %s\n  K2V endpoint  %s\n  Access keys   those of the cluster\n\n", a.S3Endpoint, cmp.Or(a.K2VEndpoint, "none"))

@@ -2,6 +2,7 @@ package standalone
 
 import (
 	"net"
+	"net/url"
 	"strings"
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
@@ -47,13 +48,47 @@ func (c *Config) listen() (notice string) {
 		_, port, _ := net.SplitHostPort(c.Gateway.WebAddr)
 		c.Gateway.WebAddr = net.JoinHostPort(host, port)
 	}
+	var reachable []string
+	for _, api := range [][2]string{{"S3", c.Gateway.S3Addr}, {"K2V", c.Gateway.K2VAddr}, {"websites", c.Gateway.WebAddr}, {"the Admin API", c.Admin.Addr}} {
+		if exposed(api[1]) {
+			reachable = append(reachable, api[0])
+		}
+	}
 	switch {
 	case old && len(closed) > 0:
 		return "Other machines can connect too, as before. To keep them out: " + strings.Join(closed, " ")
+	case len(open) > 0 && len(reachable) > 0:
+		return "Other machines can connect to " + strings.Join(reachable, " and ") + ". To open more: " + strings.Join(open, " ")
 	case len(open) > 0:
 		return "Other machines cannot connect. To let them in: " + strings.Join(open, " ")
 	}
 	return ""
+}
+
+// exposed reports whether other machines can connect to a listen address.
+func exposed(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+}
+
+// publicURL returns the URL of a listen address under the first name in HANGAR_TLS_DOMAIN. It
+// returns local if that is empty, if there is no such name, or if the name cannot lead to addr.
+func (c *Config) publicURL(addr, local string) string {
+	for _, name := range c.Gateway.ACME.Names() {
+		if u, err := url.Parse(local); err == nil && local != "" && exposed(addr) && !strings.HasPrefix(name, "*") {
+			return "https://" + strings.TrimSuffix(net.JoinHostPort(name, u.Port()), ":443")
+		}
+	}
+	return local
+}
+
+// advertised returns a with the endpoints that users should give to their clients.
+func (c *Config) advertised(a datadir.Access) datadir.Access {
+	if public := c.publicURL(c.Gateway.S3Addr, a.S3Endpoint); public != a.S3Endpoint {
+		a.S3Endpoint, a.CA = public, ""
+	}
+	a.K2VEndpoint, a.AdminEndpoint = c.publicURL(c.Gateway.K2VAddr, a.K2VEndpoint), c.publicURL(c.Admin.Addr, a.AdminEndpoint)
+	return a
 }
 
 // endpoint returns the URL at which local clients reach a listen address.

@@ -29,6 +29,8 @@ type Access struct {
 	Bucket        string `json:"bucket,omitempty"`
 	AdminEndpoint string `json:"adminEndpoint"`
 	AdminToken    string `json:"adminToken"`
+	// PublicS3 is the S3 endpoint under HANGAR_TLS_DOMAIN, if there is one. It needs no CA file.
+	PublicS3 string `json:"publicS3,omitempty"`
 	// CA is a file, from the directory on, with the certificate that the
 	// endpoints' are signed by; empty where they are not TLS, or well known.
 	CA string `json:"ca,omitempty"`

@@ -64,6 +64,7 @@ var Settings = []Setting{
 	{Names: []string{"MINIO_PROMETHEUS_AUTH_TYPE"}, Becomes: "HANGAR_S3_MINIO_METRICS", Default: "jwt", translate: metricsReaders,
 		Note: "`/minio/v2/metrics/cluster`, `/node` and `/bucket`, for dashboards made for MinIO. `jwt` wants a token of `mc admin prometheus generate`"},
 	{Becomes: "HANGAR_S3_IGNORE_ACLS", Default: "true"},
+	{Becomes: "HANGAR_S3_LENIENT", Default: "true"},
 	{Becomes: "HANGAR_S3_MINIO_HEALTH", Default: "true"},
 	{Becomes: "HANGAR_S3_MINIO_ADMIN", Default: "true", Note: "`mc admin`"},
 	{Becomes: "HANGAR_K2V_ADDR"},

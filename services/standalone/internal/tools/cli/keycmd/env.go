@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -44,8 +45,15 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 			for _, self := range all.Success {
 				at = self
 			}
-			kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
-			endpoint := cmp.Or(at.ConnectionParameters.S3Endpoint, kept.S3Endpoint)
+			dir := adminclient.DataDir(c.Dir(), os.Environ())
+			kept, _ := datadir.ReadAccess(dir) // absent when run on another machine
+			endpoint := cmp.Or(at.ConnectionParameters.S3Endpoint, kept.PublicS3, kept.S3Endpoint)
+			var ca string
+			if endpoint == kept.S3Endpoint && kept.CA != "" {
+				if ca, err = filepath.Abs(filepath.Join(dir, kept.CA)); err != nil {
+					return err
+				}
+			}
 			if endpoint == "" { // clients would then send their requests to Amazon S3
 				if _, err := fmt.Fprintln(cmd.ErrOrStderr(), "The S3 endpoint is unknown: set AWS_ENDPOINT_URL yourself, or HANGAR_CONSOLE_S3_URL on the admin service."); err != nil {
 					return err
@@ -53,7 +61,7 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 			}
 			return printEnv(cmd.OutOrStdout(), [][2]string{
 				{"AWS_ACCESS_KEY_ID", k.AccessKeyID}, {"AWS_SECRET_ACCESS_KEY", *k.SecretAccessKey}, {"AWS_DEFAULT_REGION", at.ConnectionParameters.Region},
-				{"AWS_ENDPOINT_URL", endpoint},
+				{"AWS_ENDPOINT_URL", endpoint}, {"AWS_CA_BUNDLE", ca},
 			})
 		},
 	}
