@@ -84,7 +84,7 @@ func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if resp := e.console.redirect(r); resp != nil {
 		return resp
 	}
-	return e.API.Serve(ctx, r)
+	return e.console.isolate(r, e.API.Serve(ctx, r))
 }
 
 // Expect implements httpd.Handler.

@@ -129,6 +129,7 @@ func (x *expectations) readChecksum(h sigv4.Headers) error {
 	switch {
 	case !ok || n > 1, x.algorithm != "" && x.algorithm != a:
 		return invalid(ErrInvalidRequest, "Value for x-amz-sdk-checksum-algorithm header is invalid.")
+	case a == checksum.MD5 && x.md5 != nil: // the JavaScript SDK sends this checksum as Content-MD5
 	case x.algorithm == "":
 		return invalid(ErrInvalidRequest, "x-amz-sdk-checksum-algorithm specified, but no corresponding "+
 			"x-amz-checksum-* or x-amz-trailer headers were found.")

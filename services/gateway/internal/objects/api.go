@@ -256,6 +256,8 @@ type GetInput struct {
 	HeadOnly bool
 	// AllParts asks for Info.Parts.
 	AllParts bool
+	// BeforeBlocks, unless nil, is called before Get waits for content that is stored in blocks.
+	BeforeBlocks func()
 	// Secret is the key that the object was encrypted with.
 	Secret *clientkey.Key
 }
@@ -381,6 +383,8 @@ type PartInfo struct {
 	// Sealed is as in Info, KeyName as in Metadata.
 	Sealed  bool
 	KeyName string
+	// SourceVersionID is as in Info, for UploadPartCopy.
+	SourceVersionID string
 }
 
 // CompletePart is a part as named by the client in CompleteMultipartUpload.

@@ -112,6 +112,9 @@ func (s *Service) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, er
 				info.Parts = append(info.Parts, describePart(info, p))
 			}
 		}
+		if in.BeforeBlocks != nil && !in.HeadOnly && body.Kind != record.Inline {
+			in.BeforeBlocks()
+		}
 		return locate(info, body, in.Range, in.PartNumber)
 	})
 }

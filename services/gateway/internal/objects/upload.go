@@ -306,10 +306,12 @@ func (s *Service) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInf
 		return PartInfo{}, err
 	}
 	defer r.Close()
-	return s.UploadPart(ctx, PartInput{
+	part, err := s.UploadPart(ctx, PartInput{
 		Location: in.Location, Upload: in.Upload, Number: in.Number,
 		Body: newHashed(r, info.Length, algorithms[upload.Checksum]), Secret: in.Secret,
 	})
+	part.SourceVersionID = info.VersionID
+	return part, err
 }
 
 // AbortUpload implements Store. The upload's row goes last, so that an abort

@@ -28,6 +28,9 @@ func (a *API) admit(x *exchange) error {
 	if err := x.caller.hoist(); err != nil {
 		return err
 	}
+	if a.Lenient {
+		x.caller.standardizeHeaders()
+	}
 	if x.route.need == access.Known {
 		err = a.admitToService(x.caller)
 	} else {
@@ -91,6 +94,11 @@ func (a *API) newCaller(r *request, identity *sigv4.Identity) (*caller, error) {
 func (a *API) admitToService(c *caller) error {
 	if c.route.refusal != nil {
 		return c.route.refusal
+	}
+	if c.route.op == "ListBuckets" {
+		if err := a.refuseObjectListing(c); err != nil {
+			return err
+		}
 	}
 	if filtered := c.route.op == "ListBuckets" && c.admission.MinIO(); !filtered { // see visibleBuckets
 		if err := c.admission.Service(c.ctx, c.accessRequest()); err != nil {

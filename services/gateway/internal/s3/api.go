@@ -51,6 +51,8 @@ type Options struct {
 	ACLs bool
 	// IgnoreACLs says that new buckets take such lists, which let nobody in.
 	IgnoreACLs bool
+	// Lenient accepts harmless mistakes that MinIO accepts and AWS refuses: see lenient.go.
+	Lenient bool
 	// CORSOrigins are those whose pages may use buckets without CORS rules.
 	CORSOrigins []string
 	// Watch tells clients of changes as they happen; nil: nobody can watch.
@@ -92,7 +94,7 @@ type exchange struct {
 }
 
 func (a *API) exchange(ctx context.Context, r *httpd.Request) *exchange {
-	return &exchange{request: &request{ctx: ctx, req: r, view: a.View()}}
+	return &exchange{request: &request{ctx: ctx, req: r, view: a.View(), lenient: a.Lenient}}
 }
 
 // named is the bucket that the request names, also for a caller who was not let in; nil
@@ -218,6 +220,7 @@ func (a *API) answer(x *exchange, err error) *httpd.Response {
 		x.call.explainPartialObject(e)
 	}
 	x.addErrorDetails(e, err)
+	a.addVirtualHostHint(x, e)
 	x.refusal = e.Name
 	return errorResponse(x.req, e)
 }

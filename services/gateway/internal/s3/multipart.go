@@ -137,7 +137,9 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 		x.ETag(part.ETag)
 		writeChecksum(x, part.Checksum, false)
 		x.End("CopyPartResult")
-		return c.respondWith(x), nil
+		resp := c.respondWith(x)
+		resp.Set(hdrFromVersion, part.SourceVersionID)
+		return resp, nil
 	})
 }
 

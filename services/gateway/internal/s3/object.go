@@ -14,7 +14,8 @@ import (
 
 // checkLength refuses content of unknown length, and more than may come at once.
 func (r *request) checkLength() error {
-	if !r.req.HasLength && r.header(hdrDecodedLength) == "" {
+	empty := r.lenient && r.req.ContentLength == 0 // in HTTP, a request without framing has no body
+	if !r.req.HasLength && !empty && r.header(hdrDecodedLength) == "" {
 		return fail(missingContentLength, "")
 	}
 	return r.checkSize()
@@ -101,7 +102,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	if asked := c.header(hdrEncryption); asked != "" && a.encryptsAtRest() {
 		return nil, badArgument(hdrEncryption, asked, hdrEncryption+" header is not supported for this operation.")
 	}
-	in := objects.GetInput{Location: c.location(), If: c.readConditions(), HeadOnly: headOnly, Secret: c.sseKey}
+	in := objects.GetInput{Location: c.location(), If: c.readConditions(), HeadOnly: headOnly, Secret: c.sseKey, BeforeBlocks: c.req.BeginDownload}
 	in.Range = parseRange(c.header("Range"))
 	if c.query.has("partNumber") {
 		n, err := c.partNumber()
@@ -116,6 +117,9 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	overrides, err := c.overrides()
 	if err != nil {
 		return nil, err
+	}
+	if c.key == nil {
+		overrides = downloadOverrides(overrides)
 	}
 	if err := a.checkIfRange(c, &in); err != nil {
 		return nil, err
@@ -235,6 +239,21 @@ func (r *request) overrides() ([]httpd.Field, error) {
 		fields = append(fields, httpd.Field{Name: name, Value: p.value})
 	}
 	return fields, nil
+}
+
+// downloadOverrides keeps only the overrides that make a browser save the object. With the others,
+// an unsigned link could have any public upload run as a page or script of the store's origin.
+func downloadOverrides(fields []httpd.Field) (kept []httpd.Field) {
+	for _, f := range fields {
+		kind, _, _ := strings.Cut(f.Value, ";")
+		switch {
+		case f.Name == "Content-Disposition" && strings.EqualFold(strings.Trim(kind, " "), "attachment"):
+			kept = append(kept, f)
+		case f.Name == hdrContentType && slices.Contains([]string{"application/octet-stream", "application/force-download", defaultType}, f.Value):
+			kept = append(kept, f, httpd.Field{Name: "X-Content-Type-Options", Value: "nosniff"})
+		}
+	}
+	return kept
 }
 
 func replaceField(resp *httpd.Response, f httpd.Field) {

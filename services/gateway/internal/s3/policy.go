@@ -32,6 +32,12 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.lenient {
+		if emptyPolicy(text) {
+			return a.deletePolicy(c)
+		}
+		text = policy.Respell(text)
+	}
 	doc, err := policy.ForBucket(text, c.at.bucket)
 	if err != nil {
 		return nil, fail(malformedPolicy, "%s", err)

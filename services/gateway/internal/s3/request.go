@@ -22,6 +22,7 @@ type request struct {
 	at      target
 	query   values
 	headers sigv4.Headers
+	lenient bool // see Options.Lenient
 	// view is the snapshot of the control state that authorizes the request.
 	view access.Directory
 	// For logs: the objects named in the body, and the error code sent to the client.
@@ -40,6 +41,9 @@ func (r *request) resolve(rootDomain string) (err error) {
 	}
 	if r.query, err = parseQuery(r.req.RawQuery); err != nil {
 		return err
+	}
+	if r.lenient {
+		r.query = standardQuery(r.query)
 	}
 	r.headers = headersOf(r.req)
 	// An empty header counts too, so that a malformed copy does not create an empty object.
@@ -83,10 +87,13 @@ func (r *request) fullURL() string {
 	return scheme + r.req.Host + r.req.RawPath
 }
 
-// checkOverrides rejects response-* parameters with characters outside ISO-8859-1, which HTTP
-// headers cannot carry.
+// checkOverrides rejects response-* parameters with characters outside ISO-8859-1, as AWS does.
+// File names are exempt, because browsers read them as UTF-8.
 func (r *request) checkOverrides() error {
 	for _, p := range r.query {
+		if r.lenient || p.name == "response-content-disposition" {
+			continue
+		}
 		if strings.HasPrefix(p.name, "response-") && strings.ContainsFunc(p.value, func(c rune) bool { return c > unicode.MaxLatin1 }) {
 			return badArgument(p.name, p.value, "Header value cannot be represented using ISO-8859-1.")
 		}

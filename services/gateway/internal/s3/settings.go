@@ -80,7 +80,7 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if c.bucket.Ownership.HasACLs() && !with.Ownership.HasACLs() && len(with.ACL) > 0 {
 		return nil, fail(aclWithOwnership, "")
 	}
-	resp, err := a.applySettings(c, change, k.About().S3.Status, accompanying...)
+	resp, err := a.applySettings(c, change, c.settingStatus(), accompanying...)
 	if err != nil {
 		return nil, err
 	}

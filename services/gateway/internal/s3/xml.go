@@ -37,6 +37,9 @@ func (c *caller) document(v any) error {
 		if body, c.rawErr = c.body(maxXMLBytes); c.rawErr == nil {
 			c.raw, c.rawErr = readDocument(body, maxXMLBytes)
 		}
+		if c.lenient {
+			c.raw = standardDocument(c.route.op, c.raw)
+		}
 	})
 	if c.rawErr != nil {
 		return c.rawErr

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -24,15 +25,68 @@ func hostReplaced(r *Request) bool {
 		asked, _, _ = strings.Cut(asked, ",") // the host that the first proxy received, perhaps without its port
 		return !strings.HasPrefix(strings.ToLower(r.Host), strings.ToLower(strings.TrimSpace(asked)))
 	}
-	proxied := r.HTTP10
-	for _, name := range [...]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-Ip"} {
-		_, n := r.Headers.Get(name)
-		proxied = proxied || n > 0
-	}
 	host := r.Host
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
 	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return proxied && (err == nil || !strings.Contains(host, "."))
+	return proxied(r) && (err == nil || !strings.Contains(host, "."))
+}
+
+// proxied reports whether a request shows signs of a proxy.
+func proxied(r *Request) bool {
+	return r.HTTP10 || slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto", "X-Real-Ip"}, r.Headers.has)
+}
+
+func (h Headers) has(name string) bool {
+	_, n := h.Get(name)
+	return n > 0
+}
+
+// droppedHeaders are the headers that proxies remove, with the values that clients give them.
+var droppedHeaders = Headers{{"expect", "100-continue"}, {"connection", "keep-alive"}, {"transfer-encoding", "chunked"}, {"content-length", "0"}}
+
+// beforeProxy returns the forms that r may have had before a proxy changed its signed headers. They
+// differ from r only in headers that have no influence on the operation.
+func (s *scratch) beforeProxy(r *Request) (forms []*Request) {
+	add := func(headers Headers) {
+		form := *r
+		form.Headers = headers
+		forms = append(forms, &form)
+	}
+	headers := slices.Clip(r.Headers)
+	for _, h := range droppedHeaders {
+		// A signature for an empty body must not admit a chunked one.
+		if s.isSigned(h.Name) && !r.Headers.has(h.Name) && (h.Name != "content-length" || !r.Headers.has("transfer-encoding")) {
+			headers = append(headers, h)
+		}
+	}
+	if len(headers) > len(r.Headers) {
+		add(headers)
+	}
+	if s.isSigned("accept-encoding") { // CDNs replace it
+		others := slices.DeleteFunc(slices.Clone(headers), func(h Header) bool { return strings.EqualFold(h.Name, "accept-encoding") })
+		for _, value := range [...]string{"identity", "gzip"} {
+			add(append(slices.Clip(others), Header{"accept-encoding", value}))
+		}
+	}
+	return forms
+}
+
+// headerHint names the signed headers that a proxy has probably removed or changed, or returns "".
+func (s *scratch) headerHint(r *Request, c *claim) string {
+	var names []string
+	for _, name := range s.signed {
+		value, n := r.Headers.Get(name)
+		_, inQuery := s.fromParam(name)
+		if n == 0 && !inQuery && name != "host" || name == "accept-encoding" && value != "identity" ||
+			slices.Contains([]string{"connection", "via", "x-forwarded-for", "x-amzn-trace-id", "traceparent"}, name) {
+			names = append(names, name)
+		}
+	}
+	if names == nil || c.presigned && !proxied(r) {
+		return ""
+	}
+	return fmt.Sprintf(" These signed headers are missing, or a proxy may have changed them: %.200s. "+
+		"They must arrive unchanged, or the client must not sign them.", strings.Join(names, ", "))
 }

@@ -256,6 +256,9 @@ func (s *scratch) matchesAny(r *Request, c *claim, key *signingKey) bool {
 	if other := spaced(r); other != nil && s.matches(other, c, key) {
 		return true
 	}
+	if slices.ContainsFunc(s.beforeProxy(r), func(sent *Request) bool { return s.matches(sent, c, key) }) {
+		return true
+	}
 	// MinIO's clients sign repeated parameters in the order in which they send them.
 	if !s.sortParams(true) {
 		return false
@@ -322,5 +325,5 @@ func (s *scratch) mismatch(r *Request, c *claim) error {
 		path = s.encodeAgain(r.RawPath)
 	}
 	canonical := string(s.canonicalRequest(r, c, path))
-	return notMatching(c, string(s.stringToSign(c, sha256.Sum256([]byte(canonical)))), canonical, proxyHint(r))
+	return notMatching(c, string(s.stringToSign(c, sha256.Sum256([]byte(canonical)))), canonical, proxyHint(r)+s.headerHint(r, c))
 }
