@@ -52,6 +52,14 @@ func TestALostDirectoryIsHealedByTheReplicas(t *testing.T) {
 	}
 	c.disks[id] = a + "," + b + "=lost"
 	c.start(id)
+	c.until("every block is back", func() bool {
+		for h, plain := range contents {
+			if c.holds(id, h, plain) != nil {
+				return false
+			}
+		}
+		return true
+	})
 	c.alike(60, c.ids...)
 	for h, plain := range contents {
 		if err := c.holds(id, h, plain); err != nil {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"hangar.example/hangar.git/services/blocks/internal/resync"
 	"hangar.example/hangar.git/services/blocks/internal/store"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -34,7 +36,7 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 			all = append(all, "the index of blocks is being mended: "+d.String())
 		}
 		if n := st.LostBlocks(); n > 0 {
-			all = append(all, fmt.Sprintf("%d blocks are lost: the files that held them are gone, and no other node has them. "+
+			all = append(all, fmt.Sprintf("%d blocks are lost: the files that held them are gone, and no other replica has supplied them yet. "+
 				"hangar block list-errors lists them; store their objects again", n))
 		}
 		return all
@@ -46,7 +48,7 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 			if len(lost) == 0 {
 				return nil
 			}
-			known := store.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: s.held, Census: s.deps.Census}
+			known := store.Lost{Key: idx.Lost, RolledBack: idx.rolledBack(), Replicated: s.held, Sole: s.soleReplica, Census: s.deps.Census}
 			if len(lost) != searched {
 				if err := idx.dropStaleKeys(); err != nil {
 					return err
@@ -68,4 +70,14 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 		})
 	})
 	return nil
+}
+
+// soleReplica reports whether this node is the only replica of a leaf.
+func (s *Service) soleReplica(leaf blockapi.Leaf) bool {
+	ring := s.ring()
+	if ring == nil {
+		return false
+	}
+	peers, member := resync.Others(ring, leaf, s.node)
+	return member && len(peers) == 0
 }

@@ -64,6 +64,7 @@ type file struct {
 	holes   atomic.Int64
 	observe func(fsync time.Duration)
 	vitals  *vitals
+	readers readAhead
 
 	mu sync.Mutex
 	// durable is how far the file is on stable storage; flushing is closed when

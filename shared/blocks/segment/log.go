@@ -62,6 +62,8 @@ type Options struct {
 
 	// OpenFile opens or creates a file; the operating system's by default.
 	OpenFile func(path string, create bool) (File, error)
+	// SyncDir makes the entries of a directory durable; atomicfile.Sync by default.
+	SyncDir func(dir string) error
 	// FreeBytes is the free space of the directory's file system; by default the
 	// operating system is asked, though not for every record (package freespace).
 	FreeBytes func(dir string) (int64, error)
@@ -80,6 +82,9 @@ func (o Options) withDefaults() Options {
 	o.ZeroAhead = min(o.ZeroAhead, int64(len(zeros)))
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.SyncDir == nil {
+		o.SyncDir = atomicfile.Sync
 	}
 	if o.OpenFile == nil {
 		o.OpenFile = func(path string, create bool) (File, error) {
@@ -139,7 +144,7 @@ func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {
 		return nil, fault.Wrap(fault.Denied, err, "create %s", dir)
 	}
 	// Makes a just created dir durable in its parent.
-	if err := atomicfile.Sync(filepath.Dir(dir)); err != nil {
+	if err := l.opts.SyncDir(filepath.Dir(dir)); err != nil {
 		return nil, fault.Wrap(fault.Internal, err, "sync the parent of %s", dir)
 	}
 	return l.openFiles(durable)
@@ -216,6 +221,11 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 			return errors.Join(err, f.Close())
 		}
 		l.active = s
+	case l.opts.Uncut && !l.opts.ReadOnly && size > durable:
+		// The caller may come to rely on records that a crashed process left in the page cache.
+		if err := f.Sync(); err != nil {
+			return errors.Join(fault.Wrap(fault.StorageFull, err, "sync %s", path), f.Close())
+		}
 	}
 	l.mu.Lock()
 	l.files[id] = s
@@ -308,6 +318,9 @@ func (l *Log) append(b blockapi.Block, reserve int64) (Location, error) {
 func (l *Log) appendAll(all []blockapi.Block, records []Entry, reserve int64) error {
 	if l.opts.ReadOnly {
 		return fault.New(fault.StorageFull, "%s takes no new blocks", l.dir)
+	}
+	if err := l.rescueErr.Load(); err != nil && errors.Is(*err, errDirectoryGone) {
+		return *err // the open file would take the record, and vanish with the process
 	}
 	size, stored := int64(0), int64(0)
 	for i, b := range all {
@@ -474,7 +487,7 @@ func (l *Log) create(id ID) (*file, error) {
 		err = f.Sync()
 	}
 	if err == nil {
-		err = atomicfile.Sync(l.dir)
+		err = l.opts.SyncDir(l.dir)
 	}
 	if err != nil {
 		return nil, errors.Join(fault.Wrap(fault.StorageFull, err, "begin %s", path), f.Close(), os.Remove(path))
@@ -552,6 +565,7 @@ func (l *Log) Read(loc Location, buf []byte) error {
 		return err
 	}
 	l.vitals.read.Add(int64(len(buf)))
+	s.prefetch(loc)
 	return errors.Join(s.read(loc, buf), s.release())
 }
 
@@ -569,6 +583,7 @@ func (l *Log) Open(loc Location) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.prefetch(loc)
 	f, err := os.Open(s.path)
 	l.vitals.read.Add(loc.StoredBytes)
 	return f, errors.Join(fault.Wrap(fault.Internal, err, "open a segment"), s.release())

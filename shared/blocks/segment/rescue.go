@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
-	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -22,6 +22,9 @@ const mtimeGranularity = time.Second
 
 // rescueEvery is the interval between checks for removed files.
 const rescueEvery = time.Second
+
+// errDirectoryGone means that the log's directory has vanished and cannot be created again.
+var errDirectoryGone = errors.New("is gone")
 
 // Guard calls Rescue periodically until ctx ends, to restore segment files that another process
 // removes.
@@ -37,11 +40,9 @@ func (l *Log) Guard(ctx context.Context) error {
 		}
 		err := l.Rescue()
 		if err == nil {
-			l.rescueErr.Store(nil)
 			logged = ""
 			continue
 		}
-		l.rescueErr.Store(&err)
 		if now := err.Error(); now != logged {
 			l.opts.Log.Error("segment files are missing and cannot be restored", slog.String("dir", l.dir), slog.Any("error", err))
 			logged = now
@@ -57,6 +58,16 @@ func (l *Log) Guard(ctx context.Context) error {
 // not wake the disk. Rescue must not be called concurrently. Errors: StorageFull if a file could
 // not be restored; the next call tries again.
 func (l *Log) Rescue() error {
+	err := l.rescueAll()
+	if err != nil {
+		l.rescueErr.Store(&err)
+	} else {
+		l.rescueErr.Store(nil)
+	}
+	return err
+}
+
+func (l *Log) rescueAll() error {
 	if l.opts.ReadOnly {
 		return nil
 	}
@@ -67,7 +78,7 @@ func (l *Log) Rescue() error {
 		}
 	}
 	if err != nil {
-		return fault.Wrap(fault.StorageFull, err, "%s is gone", l.dir)
+		return fault.Wrap(fault.StorageFull, fmt.Errorf("%s %w: %w", l.dir, errDirectoryGone, err), "segments")
 	}
 	if dir.ModTime().Equal(l.intactAt) {
 		return nil
@@ -115,6 +126,9 @@ func (l *Log) rescue(s *file) error {
 		return fault.New(fault.StorageFull, "%s is on another file system than before: was its disk unmounted? Mount it, and start again", l.dir)
 	}
 	l.opts.Log.Error("a file was removed while it was in use: its content is put back", slog.String("file", s.path))
+	if err := l.opts.SyncDir(filepath.Dir(l.dir)); err != nil { // the directory itself may be new
+		return fault.Wrap(fault.StorageFull, err, "%s was removed", s.path)
+	}
 	if err := l.rotateFrom(s); err != nil {
 		return fault.Wrap(fault.StorageFull, err, "%s was removed, and a new segment file cannot be created", s.path)
 	}
@@ -149,10 +163,10 @@ func (l *Log) rotateFrom(s *file) error {
 // segment must no longer be active. Reads and appends continue during the copy.
 func (l *Log) restoreFile(s *file) error {
 	path := s.path + ".saved"
-	if err := copySparse(path, s.f, s.written.Load()); err != nil {
+	if err := l.copySparse(path, s.f, s.written.Load()); err != nil {
 		return errors.Join(err, ignoreMissing(os.Remove(path)))
 	}
-	if err := errors.Join(os.Rename(path, s.path), atomicfile.Sync(l.dir)); err != nil {
+	if err := errors.Join(os.Rename(path, s.path), l.opts.SyncDir(l.dir)); err != nil {
 		return err
 	}
 	size, held, err := extent(s.path)
@@ -187,8 +201,11 @@ func ignoreMissing(err error) error {
 
 // copySparse durably copies the start of the given file, up to the given size, to path. Pages of
 // zeros become holes.
-func copySparse(path string, from File, size int64) error {
-	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+func (l *Log) copySparse(path string, from File, size int64) error {
+	if err := ignoreMissing(os.Remove(path)); err != nil { // left by a crash
+		return err
+	}
+	to, err := l.opts.OpenFile(path, true)
 	if err != nil {
 		return err
 	}
@@ -210,7 +227,7 @@ func copySparse(path string, from File, size int64) error {
 }
 
 // writePages writes the pages of b that are not all zeros.
-func writePages(to *os.File, b []byte, at int64) error {
+func writePages(to File, b []byte, at int64) error {
 	for len(b) > 0 {
 		n, empty := 0, isZero(b[:min(pageBytes, len(b))])
 		for n < len(b) && isZero(b[n:min(n+pageBytes, len(b))]) == empty {

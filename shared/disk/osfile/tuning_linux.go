@@ -36,6 +36,20 @@ func DropCache(f *os.File, offset, length int64) {
 	_ = unix.Fadvise(int(f.Fd()), offset, length, unix.FADV_DONTNEED) // only a hint, so errors do not matter
 }
 
+// Prefetch advises the system to start reading a range into the page cache, in file order.
+func Prefetch(f *os.File, offset, length int64) {
+	// Linux shortens each call to the larger of the device's request size and its read-ahead. The long
+	// call makes one request on most disks, and the short calls cover the rest on USB disks.
+	const long, short = 1280 << 10, 128 << 10
+	for done := int64(0); done < length; done += short {
+		n := int64(short)
+		if done%long == 0 {
+			n = long
+		}
+		_ = unix.Fadvise(int(f.Fd()), offset+done, min(n, length-done), unix.FADV_WILLNEED) // only a hint, so errors do not matter
+	}
+}
+
 func ignoringEINTR(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, unix.EINTR) {

@@ -25,3 +25,6 @@ func StartWriteback(_ *os.File, _, _ int64) {}
 
 // DropCache does nothing on this system.
 func DropCache(_ *os.File, _, _ int64) {}
+
+// Prefetch does nothing on this system.
+func Prefetch(_ *os.File, _, _ int64) {}

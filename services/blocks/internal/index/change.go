@@ -12,6 +12,9 @@ import (
 // MaxChange is the most blocks in one change: it must fit a commit.
 const MaxChange = 1000
 
+// MaxDrop is MaxChange for DropRefs, which changes more keys per block.
+const MaxDrop = 900
+
 // MaxChangeBytes is the most that one change writes. All references of a block are changed at once.
 const MaxChangeBytes = 1 << 20
 
@@ -23,41 +26,32 @@ type Touch struct {
 	Coarse time.Duration
 }
 
-// PutBlock remembers a block that is durable at b's Location and that t.Owner
-// refers to it. A block that is known already stays where it is, unless that is
-// bad: where it cannot be read.
-func PutBlock(tx *kv.Tx, t Touch, h object.Hash, b Block, bad segment.Location) error {
-	known, found, err := getBlock(tx, h)
+// PutBlock records a block that is durable at b's Location, and t.Owner's reference to it. The new
+// copy replaces any older one, and replaced is the entry of that copy.
+func PutBlock(tx *kv.Tx, t Touch, h object.Hash, b Block) (replaced Block, err error) {
+	old, found, err := getBlock(tx, h)
+	if err == nil && found {
+		err = account(tx, old.Location, -1)
+	}
+	if err == nil && old.Refs > 0 {
+		err = resize(tx, h, b.StoredBytes-old.StoredBytes)
+	}
+	if err == nil {
+		err = account(tx, b.Location, 1)
+	}
 	if err != nil {
-		return err
+		return old, err
 	}
-	replaces := found && known.Location == bad
-	if replaces {
-		if err := account(tx, bad, -1); err != nil {
-			return err
-		}
+	b.Refs = old.Refs
+	setBlock(tx, h, old, b)
+	if err := addRef(tx, IDOf(t.Owner), h, b); err != nil {
+		return old, err
 	}
-	if replaces && known.Refs > 0 {
-		if err := resize(tx, h, b.StoredBytes-known.StoredBytes); err != nil {
-			return err
-		}
-	}
-	if !found || replaces {
-		b.Refs = known.Refs
-		known = b
-		if err := account(tx, b.Location, 1); err != nil {
-			return err
-		}
-		tx.Set(blockKey(h), b.encode())
-	}
-	if err := addRef(tx, IDOf(t.Owner), h, known); err != nil {
-		return err
-	}
-	return touch(tx, t)
+	return old, touch(tx, t)
 }
 
 // Refer makes t.Owner refer to known blocks, at most MaxChange. It returns
-// those that are not known.
+// those that are unknown or missing.
 func Refer(tx *kv.Tx, t Touch, hashes []object.Hash) (missing []object.Hash, err error) {
 	id := IDOf(t.Owner)
 	for _, h := range hashes {
@@ -65,7 +59,7 @@ func Refer(tx *kv.Tx, t Touch, hashes []object.Hash) (missing []object.Hash, err
 		if err != nil {
 			return nil, err
 		}
-		if !found {
+		if !found || b.Missing() {
 			missing = append(missing, h)
 			continue
 		}
@@ -121,7 +115,7 @@ func account(tx *kv.Tx, at segment.Location, sign int64) error {
 	return nil
 }
 
-// DropRefs takes an owner's references to hashes away, at most MaxChange, and
+// DropRefs takes an owner's references to hashes away, at most MaxDrop, and
 // forgets the blocks that nobody refers to then. It does nothing when the
 // owner was touched since it was read with time touched: kept is true then.
 func DropRefs(tx *kv.Tx, o OwnerID, touched time.Duration, hashes []object.Hash) (kept bool, err error) {
@@ -160,6 +154,9 @@ func dropRef(tx *kv.Tx, o OwnerID, h object.Hash) error {
 		return err
 	}
 	tx.Delete(blockKey(h))
+	if b.Missing() {
+		tx.Delete(missingKey(h))
+	}
 	return account(tx, b.Location, -1)
 }
 
@@ -174,19 +171,23 @@ func ForgetOwner(tx *kv.Tx, o OwnerID, touched time.Duration) (kept bool, err er
 	return false, nil
 }
 
-// Move remembers that the record at from lies at to now. It does nothing, and
-// says so, when the block is gone or elsewhere.
-func Move(tx *kv.Tx, h object.Hash, from, to segment.Location) (moved bool, err error) {
-	b, found, err := getBlock(tx, h)
+// Move points a block at the record `to`, which was just written or verified, or is Nowhere. It
+// returns false and does nothing if the block is no longer at `from`.
+func Move(tx *kv.Tx, from segment.Location, to segment.Entry) (moved bool, err error) {
+	b, found, err := getBlock(tx, to.Hash)
 	if err != nil || !found || b.Location != from {
 		return false, err
 	}
 	if err := account(tx, from, -1); err != nil {
 		return false, err
 	}
-	b.Location = to
-	tx.Set(blockKey(h), b.encode())
-	return true, account(tx, to, 1)
+	if b.Refs > 0 && to.StoredBytes != b.StoredBytes { // another copy may be compressed differently
+		if err := resize(tx, to.Hash, to.StoredBytes-b.StoredBytes); err != nil {
+			return false, err
+		}
+	}
+	setBlock(tx, to.Hash, b, Block{Location: to.Location, Encoding: to.Encoding, PlainBytes: to.PlainBytes, Refs: b.Refs})
+	return true, account(tx, to.Location, 1)
 }
 
 // ForgetSegment drops the record of a segment in which nothing lives. It says

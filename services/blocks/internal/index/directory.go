@@ -2,11 +2,8 @@ package index
 
 import (
 	"encoding/binary"
-	"maps"
-	"slices"
 
 	"hangar.example/hangar.git/services/blocks/internal/volume"
-	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -76,102 +73,39 @@ func Directories(r kv.Reader) (known []volume.Known, highest volume.Slot, err er
 	return known, highest, it.Err()
 }
 
-// Loss is a page of what a lost directory takes with it: blocks in it and their
-// references, and blocks that have none, which there should not be.
-type Loss struct {
-	Refs []Reference
-	Bare []object.Hash
-	// Blocks is how many blocks there are on the page.
-	Blocks int64
-	// Next is where to go on; None: there are no more.
-	Next object.Hash
-	None bool
-}
-
 // Reference is that of an owner to a block.
 type Reference struct {
 	Hash  object.Hash
 	Owner OwnerID
 }
 
-// LossAfter reads a page of about limit references to blocks in lost segments, from a
-// block on. A block that is cut off by the end of the page comes again on the next one,
-// without the references that were dropped meanwhile.
-func LossAfter(r kv.Reader, lost func(object.Hash, segment.ID) bool, from object.Hash, limit int) (l Loss, err error) {
-	it := r.Iterate([]byte{keyBlock})
-	defer it.Close()
-	for ok := it.Seek(blockKey(from)); ok; ok = it.Next() {
-		if len(l.Refs)+len(l.Bare) >= limit {
-			return l, nil
-		}
-		k := it.Key()
-		if len(k) != 1+hashBytes {
-			return l, fault.New(fault.Corrupt, "index: block key of %d bytes", len(k))
-		}
-		v, err := it.Value()
-		if err != nil {
-			return l, err
-		}
-		b, err := decodeBlock(v)
-		if err != nil {
-			return l, err
-		}
-		if !lost(object.Hash(k[1:]), b.Segment) {
-			continue
-		}
-		l.Next = object.Hash(k[1:])
-		owners, err := OwnersOf(r, l.Next, limit)
-		if err != nil {
-			return l, err
-		}
-		for _, o := range owners {
-			l.Refs = append(l.Refs, Reference{l.Next, o})
-		}
-		if len(owners) == 0 {
-			l.Bare = append(l.Bare, l.Next)
-		}
-		l.Blocks++
-	}
-	l.None = l.Blocks == 0
-	return l, it.Err()
-}
+// markDetached lists the directories that left the configuration, and whose blocks the index still
+// knows completely.
+const markDetached = "directories.detached"
 
-// Lose drops a page of what is lost: the digests then show that it is lacking,
-// and it is brought again from other nodes.
-func Lose(tx *kv.Tx, l Loss) error {
-	for _, ref := range l.Refs {
-		if err := dropRef(tx, ref.Owner, ref.Hash); err != nil {
-			return err
-		}
-	}
-	for _, h := range l.Bare {
-		b, found, err := getBlock(tx, h)
-		if err != nil {
-			return err
-		}
-		if found {
-			tx.Delete(blockKey(h))
-			if err := account(tx, b.Location, -1); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// DropDirectory forgets a directory in which nothing lives, with its segments.
-// most bounds the change: done is false when it has to be called again.
-func DropDirectory(tx *kv.Tx, s volume.Slot, usage map[segment.ID]Usage, most int) (done bool) {
-	n := 0
-	for _, id := range slices.Sorted(maps.Keys(usage)) {
-		if volume.SlotOf(id) != s {
-			continue
-		}
-		if n++; n > most {
-			return false
-		}
-		tx.Delete(segmentKey(id))
-	}
+// DetachDirectory records that a directory is no longer in use. The entries of its segments and
+// blocks stay, and are valid again if the directory returns.
+func DetachDirectory(tx *kv.Tx, s volume.Slot) error {
+	list, _, err := Mark(tx, markDetached)
 	tx.Delete(directoryKey(s))
-	return true
+	SetMark(tx, markDetached, binary.BigEndian.AppendUint16(list, uint16(s)))
+	return err
+}
+
+// Detached returns the directories that DetachDirectory has recorded.
+func Detached(r kv.Reader) (slots []volume.Slot, err error) {
+	list, _, err := Mark(r, markDetached)
+	for ; len(list) >= 2; list = list[2:] {
+		slots = append(slots, volume.Slot(binary.BigEndian.Uint16(list)))
+	}
+	return slots, err
+}
+
+// SetDetached replaces that list.
+func SetDetached(tx setter, slots []volume.Slot) {
+	var list []byte
+	for _, s := range slots {
+		list = binary.BigEndian.AppendUint16(list, uint16(s))
+	}
+	SetMark(tx, markDetached, list)
 }

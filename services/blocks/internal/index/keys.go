@@ -31,6 +31,7 @@ const (
 	keyWanted  = 'w' // hash → block to be resynchronised
 	keyTurn    = 't' // due time, hash → nothing: the order of those
 	keyMember  = 'p' // partition → since when this node holds it
+	keyMissing = 'x' // hash → nothing: the block has a defect
 	// slot → where a further data directory is
 	keyDirectory = 'v'
 )
@@ -102,6 +103,8 @@ type Block struct {
 	// Refs is how many owners refer to it; a block without any is dropped in
 	// the change that takes the last.
 	Refs uint32
+	// Defects is stored in an optional last byte, which older releases ignore.
+	Defects Defect
 }
 
 const blockValueBytes = 1 + 8 + 8 + 4 + 8 + 1 + 4 + 4
@@ -115,7 +118,11 @@ func (b Block) encode() []byte {
 	v = binary.BigEndian.AppendUint64(v, b.Checksum)
 	v = append(v, byte(b.Encoding))
 	v = binary.BigEndian.AppendUint32(v, uint32(b.PlainBytes))
-	return binary.BigEndian.AppendUint32(v, b.Refs)
+	v = binary.BigEndian.AppendUint32(v, b.Refs)
+	if b.Missing() {
+		v = append(v, byte(b.Defects))
+	}
+	return v
 }
 
 func decodeBlock(v []byte) (b Block, err error) {
@@ -129,6 +136,9 @@ func decodeBlock(v []byte) (b Block, err error) {
 	b.Encoding = blockapi.Encoding(v[29])
 	b.PlainBytes = int64(binary.BigEndian.Uint32(v[30:]))
 	b.Refs = binary.BigEndian.Uint32(v[34:])
+	if len(v) > blockValueBytes {
+		b.Defects = Defect(v[blockValueBytes])
+	}
 	if b.StoredBytes > blockapi.MaxBlockBytes || b.Offset < 0 {
 		return Block{}, fault.New(fault.Corrupt, "index: block of impossible size or place")
 	}

@@ -170,7 +170,7 @@ func CountOwners(r kv.Reader) (n int64, err error) {
 }
 
 // Mark reads a named value.
-func Mark(r kv.Reader, name string) (value []byte, found bool, err error) {
+func Mark(r kv.Getter, name string) (value []byte, found bool, err error) {
 	v, found, err := r.Get(markKey(name))
 	if err != nil || !found {
 		return nil, false, err

@@ -34,7 +34,7 @@ func RestoreLocation(tx *kv.Tx, e segment.Entry) error {
 	if err != nil || found {
 		return err
 	}
-	tx.Set(blockKey(e.Hash), Block{Location: e.Location, Encoding: e.Encoding, PlainBytes: e.PlainBytes}.encode())
+	setBlock(tx, e.Hash, Block{}, Block{Location: e.Location, Encoding: e.Encoding, PlainBytes: e.PlainBytes})
 	return account(tx, e.Location, 1)
 }
 

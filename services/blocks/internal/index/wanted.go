@@ -118,6 +118,18 @@ func Postpone(tx *kv.Tx, was, to Wanted) (replaced bool, err error) {
 	return true, nil
 }
 
+// Expedite makes a block's entry due now, if there is one that waits for a later time.
+func Expedite(tx *kv.Tx, h object.Hash, now time.Duration) error {
+	w, found, err := getWanted(tx, h)
+	if err != nil || !found || w.Due <= now {
+		return err
+	}
+	tx.Delete(turnKey(w.Due, h))
+	w.Due = now
+	setWanted(tx, w)
+	return nil
+}
+
 // Settle drops an entry, unless it was changed since it was read.
 func Settle(tx *kv.Tx, was Wanted) (dropped bool, err error) {
 	known, found, err := getWanted(tx, was.Hash)

@@ -16,6 +16,10 @@ import (
 // giveBytes bounds the references that are given up in one commit.
 const giveBytes = 16 << 10
 
+// confirmBlocks bounds the blocks of one Confirm request, which a hard disk must read within the
+// request's timeout.
+const confirmBlocks = 16
+
 // give drops what the node holds of partitions that it is no member of, each
 // reference once all members have confirmed that they hold it. What they lack
 // they fetch from here, or have found to be dead: then the hint that they send
@@ -101,17 +105,20 @@ func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []objec
 // confirm asks all members; it returns what some of them lack. A member that fails is noted in silent.
 func (m *Mover) confirm(ctx context.Context, epoch uint64, members []object.NodeID, entries []blockapi.Entry, silent map[object.NodeID]bool) (map[int]bool, error) {
 	lacking := make(map[int]bool)
-	if len(entries) == 0 {
-		return lacking, nil
-	}
-	for _, n := range members {
-		some, err := m.Network.At(n).Confirm(ctx, epoch, m.Self, entries)
-		if err != nil {
-			silent[n] = true
-			return nil, err
+	first := 0 // the position of the chunk's first reference
+	for chunk := range slices.Chunk(entries, confirmBlocks) {
+		for _, n := range members {
+			some, err := m.Network.At(n).Confirm(ctx, epoch, m.Self, chunk)
+			if err != nil {
+				silent[n] = true
+				return nil, err
+			}
+			for _, i := range some {
+				lacking[first+i] = true
+			}
 		}
-		for _, i := range some {
-			lacking[i] = true
+		for _, e := range chunk {
+			first += len(e.Owners)
 		}
 	}
 	return lacking, nil

@@ -170,6 +170,9 @@ func (m *Mover) run(ctx context.Context) error {
 		changed := m.Changed() // before the pass looks
 		m.work.Busy()
 		err := m.Pass(ctx)
+		if m.Ring() != nil { // after the pass, which refills a lost directory faster than the queue
+			err = errors.Join(err, m.Store.QueueMissing(ctx))
+		}
 		m.work.Idle()
 		wait := m.Interval
 		if witness, _ := m.Ring().FinalWitness(); witness == m.Self {
@@ -345,6 +348,14 @@ func (m *Mover) pull(ctx context.Context, from origin, n object.NodeID, p layout
 	spans := []blockapi.Span{span}
 	if was {
 		spans = stretches(differing(mine.Leaves, d.Leaves), d.Leaves)
+		// Digests cover references, so they do not show a block whose content is missing here.
+		missing, err := m.Store.Missing(span.First, 1)
+		if err != nil {
+			return err
+		}
+		if len(missing) > 0 && span.Has(missing[0]) {
+			spans = []blockapi.Span{span}
+		}
 	} else {
 		m.count(p, func(f *fill) { f.total, f.totalBytes = max(f.total, d.All.Blocks), max(f.totalBytes, d.All.Bytes) })
 	}
@@ -396,9 +407,12 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 // bring takes one block over. One that was collected meanwhile is passed over,
 // and so is one that no node can read: it is queued, so that it shows.
 func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry) error {
-	lacking, _, err := m.Store.Lacking(e.Hash, e.Owners)
+	lacking, held, err := m.Store.Lacking(e.Hash, e.Owners)
 	if err != nil {
 		return err
+	}
+	if !held && len(lacking) == 0 { // a missing block keeps its references
+		lacking = e.Owners[:min(1, len(e.Owners))]
 	}
 	err = bring(ctx, m.Deps, from, e.Hash, lacking)
 	switch {

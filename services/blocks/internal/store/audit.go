@@ -178,7 +178,7 @@ func (s *Store) Describe(h object.Hash, owners int) (f Found, err error) {
 		if err != nil || !found {
 			return err
 		}
-		f.Present, f.StoredBytes, f.References = !s.bad(h), b.StoredBytes, int64(b.Refs)
+		f.Present, f.StoredBytes, f.References = !b.Missing(), b.StoredBytes, int64(b.Refs)
 		ids, err := index.OwnersOf(r, h, owners)
 		if err != nil {
 			return err

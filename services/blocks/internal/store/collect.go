@@ -302,7 +302,7 @@ func (c *collector) drop(ctx context.Context, e index.Queued, o index.Owner) err
 			return err
 		}
 		var kept bool
-		last := len(hashes) < index.MaxChange // whoever adds one meanwhile touches the owner
+		last := len(hashes) < index.MaxDrop // whoever adds one meanwhile touches the owner
 		err = s.committer.Update(ctx, func(tx *kv.Tx) (err error) {
 			if kept, err = index.DropRefs(tx, e.Owner, o.Touched, hashes); err != nil || kept || !last {
 				return err
@@ -326,7 +326,7 @@ func (c *collector) drop(ctx context.Context, e index.Queued, o index.Owner) err
 
 func (c *collector) blocks(o index.OwnerID) (hashes []hash, err error) {
 	err = c.store.index.View(func(r kv.Reader) error {
-		hashes, err = index.BlocksOf(r, o, index.MaxChange)
+		hashes, err = index.BlocksOf(r, o, index.MaxDrop)
 		return err
 	})
 	return hashes, err

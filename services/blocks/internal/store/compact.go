@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,6 @@ import (
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -175,6 +175,7 @@ func (s *Store) give(ctx context.Context, id segment.ID) error {
 				return err
 			case found && known.Location == e.Location:
 				lives += e.RecordBytes()
+			case known.Missing(): // possibly the last intact copy, which a rewrite recovers
 			default:
 				dead = append(dead, e.Location)
 			}
@@ -185,6 +186,9 @@ func (s *Store) give(ctx context.Context, id segment.ID) error {
 		return nil // other work has emptied it meanwhile
 	}
 	s.given[id] = counted.LiveBytes
+	if fault.Is(err, fault.Corrupt) {
+		err = nil // a torn end is harmless if all live records come before it
+	}
 	if err != nil || lives != counted.LiveBytes {
 		return err // it is rewritten, which finds out what is wrong with it
 	}
@@ -240,6 +244,9 @@ func (s *Store) rewrite(ctx context.Context, id segment.ID, live index.Usage, j 
 	// Also where nothing is said to live: the count may be wrong.
 	m := mover{store: s, ctx: ctx, job: j}
 	err = s.log.ScanFrom(id, j.from, m.visit)
+	if m.failed == nil && (fault.Is(err, fault.Corrupt) || fault.Is(err, fault.Internal)) {
+		err = cmp.Or(m.visitIndexed(id), fault.Wrap(fault.Corrupt, err, "scan"))
+	}
 	if flushed := m.flush(); flushed != nil {
 		return 0, flushed
 	}
@@ -248,8 +255,11 @@ func (s *Store) rewrite(ctx context.Context, id segment.ID, live index.Usage, j 
 		return m.at, nil
 	case errors.Is(err, segment.ErrGone):
 		return 0, nil // other work has emptied it meanwhile
-	case err != nil && !fault.Is(err, fault.Corrupt):
+	case err != nil && !fault.Is(err, fault.Corrupt) || m.failed != nil:
 		return 0, err
+	}
+	if (err != nil || m.skipped) && s.LostBlocks() > 0 {
+		return 0, s.remember(id) // the part that could not be read may hold blocks whose location is unknown
 	}
 	return 0, s.discard(ctx, id, err)
 }
@@ -300,15 +310,42 @@ type mover struct {
 	moved int64 // in all
 	at    int64 // the end of the last record that was visited
 	began time.Time
+	// failed is the error with which visit ended the scan.
+	failed error
+	// skipped is true if a needed record could not be read.
+	skipped bool
 }
 
 type move struct {
-	hash     object.Hash
-	from, to segment.Location
+	// was is the block's location in the index, and from the record that was copied.
+	was, from segment.Location
+	to        segment.Entry
 }
 
-// visit copies one record if the index says that it lives.
-func (m *mover) visit(e segment.Entry) error {
+// visitIndexed visits the live records that a corrupt record header hides from a scan.
+func (m *mover) visitIndexed(id segment.ID) error {
+	if err := m.flush(); err != nil {
+		return err
+	}
+	usage, err := m.store.usage()
+	if err != nil || usage[id].LiveBlocks == 0 {
+		return err // only the torn end that a crash leaves
+	}
+	m.job.budget = 0 // the records come in hash order, so there is no offset to resume from
+	for batch, err := range index.Select(m.store.index, func(b index.Block) bool { return b.Segment == id }) {
+		for i := 0; err == nil && i < len(batch); i++ {
+			err = m.visit(batch[i].Record())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// visit copies a record that is live, or is an intact copy of a missing block.
+func (m *mover) visit(e segment.Entry) (err error) {
+	defer func() { m.failed = err }()
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}
@@ -318,7 +355,7 @@ func (m *mover) visit(e segment.Entry) error {
 	m.at = e.End()
 	s := m.store
 	known, found, err := s.find(e.Hash)
-	if err != nil || !found || known.Location != e.Location {
+	if err != nil || !found || known.Location != e.Location && !known.Missing() {
 		return err
 	}
 	if len(m.moves) == 0 {
@@ -326,22 +363,22 @@ func (m *mover) visit(e segment.Entry) error {
 	}
 	buf := s.opts.Buffers.Get(int(e.StoredBytes))
 	defer s.opts.Buffers.Put(buf)
-	if err := s.log.Read(e.Location, buf); err != nil {
-		if fault.Is(err, fault.Corrupt) && s.liesAt(e.Hash, e.Location) {
+	b := blockapi.Block{Hash: e.Hash, PlainBytes: e.PlainBytes, Encoding: e.Encoding, Data: buf}
+	if err = s.log.Read(e.Location, buf); errors.Is(err, segment.ErrGone) {
+		return err
+	}
+	if err != nil || known.Missing() && s.codec.Verify(b) != nil {
+		if m.skipped = true; s.liesAt(e.Hash, e.Location) {
 			s.counters.CorruptReads.Add(1)
-			s.suspect(m.ctx, e.Hash, e.Location)
-			return nil // it stays, and so does the segment
+			s.recordUnreadable(m.ctx, e.Hash, e.Location)
 		}
-		if fault.Is(err, fault.Corrupt) {
-			return nil
-		}
+		return nil // a live record stays, and so does the segment
+	}
+	to := e
+	if to.Location, err = m.job.place(b, e.Segment); err != nil {
 		return err
 	}
-	to, err := m.job.place(blockapi.Block{Hash: e.Hash, PlainBytes: known.PlainBytes, Encoding: known.Encoding, Data: buf}, e.Segment)
-	if err != nil {
-		return err
-	}
-	m.moves = append(m.moves, move{e.Hash, e.Location, to})
+	m.moves = append(m.moves, move{known.Location, e.Location, to})
 	m.bytes += e.RecordBytes()
 	if len(m.moves) >= moveRecords || m.bytes >= moveBytes {
 		return m.flush()
@@ -358,19 +395,19 @@ func (m *mover) flush() error {
 	s, moves := m.store, m.moves
 	defer func() {
 		for _, mv := range moves {
-			s.log.Settle(mv.to)
+			s.log.Settle(mv.to.Location)
 		}
 		m.moves, m.bytes = nil, 0
 	}()
 	for _, mv := range moves {
-		if err := s.log.Sync(mv.to); err != nil {
+		if err := s.log.Sync(mv.to.Location); err != nil {
 			return err
 		}
 	}
 	var left []segment.Location
 	err := s.committer.Update(m.ctx, func(tx *kv.Tx) error {
 		for _, mv := range moves {
-			moved, err := index.Move(tx, mv.hash, mv.from, mv.to)
+			moved, err := index.Move(tx, mv.was, mv.to)
 			if err != nil {
 				return err
 			}

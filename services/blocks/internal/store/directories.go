@@ -2,28 +2,23 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
+	"slices"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
-	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// loseChange is about how many references of lost blocks are dropped in one
-// commit.
-const loseChange = 500
-
 // directories brings configuration, index and disks together before anything is
 // opened, and says what is to be opened. Every step is durable before the next
 // one: a directory is marked before the index knows it, and the index knows it
-// before a block is written to it; it forgets a lost one only once nothing in it
-// is remembered any more. So a crash anywhere leaves what the next start
+// before a block is written to it; it detaches a lost one only once its blocks
+// are marked as missing. So a crash anywhere leaves what the next start
 // finishes.
-func directories(main string, idx kv.Store, opts Options) ([]volume.Dir, error) {
+func directories(main string, idx Index, opts Options) ([]volume.Dir, error) {
 	var known []volume.Known
 	var highest volume.Slot
 	err := idx.View(func(r kv.Reader) (err error) {
@@ -37,6 +32,7 @@ func directories(main string, idx kv.Store, opts Options) ([]volume.Dir, error) 
 	if err != nil {
 		return nil, err
 	}
+	assigned := highest
 	if opts.Damaged() { // the index may have lost which numbers it gave
 		for _, at := range seen {
 			if at.Node == opts.Node {
@@ -51,19 +47,14 @@ func directories(main string, idx kv.Store, opts Options) ([]volume.Dir, error) 
 	for _, path := range shared {
 		opts.Log.Warn("two data directories lie on one file system: they fill each other, and fail together", slog.String("path", path))
 	}
-	if err := remember(idx, opts.Node, plan); err != nil {
+	if err := reattach(idx, plan, assigned, opts.Log); err != nil {
 		return nil, err
 	}
-	for _, k := range plan.Lose {
-		if err := lose(idx, k, opts.Log); err != nil {
-			return nil, fmt.Errorf("giving up lost data directory %d (%s): %w", k.Slot, k.Path, err)
-		}
+	if err := change(idx, func(c *kv.Committer) error { return detach(idx, c, plan, opts.Log) }); err != nil {
+		return nil, err
 	}
-	for _, k := range plan.Forget {
-		if err := change(idx, func(c *kv.Committer) error { return forget(idx, c, k.Slot) }); err != nil {
-			return nil, err
-		}
-		opts.Log.Info("an empty data directory is not listed any more and forgotten", slog.String("path", k.Path))
+	if err := remember(idx, opts.Node, plan); err != nil {
+		return nil, err
 	}
 	return opening(main, opts.Directories, plan), nil
 }
@@ -91,7 +82,12 @@ func remember(idx kv.Store, node object.NodeID, plan volume.Plan) error {
 	if len(plan.Open) == 0 {
 		return nil
 	}
+	detached, err := detachedSlots(idx)
+	if err != nil {
+		return err
+	}
 	var b kv.Batch
+	index.SetDetached(&b, slices.DeleteFunc(detached, plan.Opens))
 	for _, o := range plan.Open {
 		if o.New {
 			if err := datadir.WritePart(o.Path, "blocks", datadir.Part{Node: node, Number: uint16(o.Slot)}); err != nil {
@@ -118,49 +114,6 @@ func change(idx kv.Store, do func(*kv.Committer) error) error {
 	return err
 }
 
-// lose drops everything that lies in a lost directory, and the references to it:
-// the digests then tell that it is lacking, and it is brought again from other
-// nodes. All partitions are incomplete before, so that this node does not stand
-// for any of them until it has asked all others.
-func lose(idx kv.Store, k volume.Known, log *slog.Logger) error {
-	log.Warn("a data directory is given up as lost", slog.String("path", k.Path), slog.Int64("blocks", k.LiveBlocks))
-	return change(idx, func(c *kv.Committer) error {
-		if err := incomplete(idx, c); err != nil {
-			return err
-		}
-		var from object.Hash
-		var blocks int64
-		inIt := func(_ object.Hash, id segment.ID) bool { return volume.SlotOf(id) == k.Slot }
-		for {
-			var page index.Loss
-			err := idx.View(func(r kv.Reader) (err error) {
-				page, err = index.LossAfter(r, inIt, from, loseChange)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			if page.None {
-				break
-			}
-			if err := c.Update(context.Background(), func(tx *kv.Tx) error { return index.Lose(tx, page) }); err != nil {
-				return err
-			}
-			from = page.Next
-			if was := blocks >> 16; (blocks+page.Blocks)>>16 != was {
-				log.Info("giving up a lost data directory", slog.String("path", k.Path), slog.Int64("blocks", blocks), slog.Int64("of", k.LiveBlocks))
-			}
-			blocks += page.Blocks
-		}
-		if err := forget(idx, c, k.Slot); err != nil {
-			return err
-		}
-		log.Warn("a lost data directory is given up: its blocks are fetched from other nodes, and its entry may be taken out of the configuration",
-			slog.String("path", k.Path), slog.Int64("blocks", blocks))
-		return nil
-	})
-}
-
 func incomplete(idx kv.Store, c *kv.Committer) error {
 	return c.Update(context.Background(), func(tx *kv.Tx) error {
 		return idx.View(func(r kv.Reader) error {
@@ -172,28 +125,6 @@ func incomplete(idx kv.Store, c *kv.Committer) error {
 			return err
 		})
 	})
-}
-
-// forget drops what is remembered of a directory in which nothing lives.
-func forget(idx kv.Store, c *kv.Committer, s volume.Slot) error {
-	for done := false; !done; {
-		var usage map[segment.ID]index.Usage
-		err := idx.View(func(r kv.Reader) (err error) {
-			usage, err = index.Segments(r)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		err = c.Update(context.Background(), func(tx *kv.Tx) error {
-			done = index.DropDirectory(tx, s, usage, index.MaxChange)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Directory is how a data directory fares.
@@ -223,6 +154,9 @@ func (s *Store) live() (map[volume.Slot]index.Usage, error) {
 	sums := make(map[volume.Slot]index.Usage)
 	usage, err := s.usage()
 	for id, u := range usage {
+		if id == index.Nowhere {
+			continue
+		}
 		sum := sums[volume.SlotOf(id)]
 		sum.LiveBytes += u.LiveBytes
 		sum.LiveBlocks += u.LiveBlocks

@@ -388,9 +388,8 @@ func TestRebalanceGoesOn(t *testing.T) {
 	w.all(t, hashes)
 }
 
-// TestLostDirectory: what lay in it is unknown afterwards, references and all,
-// and nothing else; the node is complete in no partition; a crash on the way is
-// finished by the next start.
+// TestLostDirectory: exactly its blocks are missing afterwards, and they keep their
+// references; the node is complete in no partition.
 func TestLostDirectory(t *testing.T) {
 	w := newWorld(t, spread(t, "%a,%b"), smallSegments)
 	shared := blocktest.Owner() // of one block in each directory at least
@@ -426,10 +425,10 @@ func TestLostDirectory(t *testing.T) {
 	configure(t, &w.opts, root, "%a,%b=lost")
 	w.start(t)
 	for h, gone := range lost {
-		if w.has(t, h) == gone {
-			t.Fatalf("lost %v, but there %v", gone, !gone)
+		if _, err := w.Get(t.Context(), h); (err != nil) != gone || slices.Contains(w.missing(t), h) != gone {
+			t.Fatalf("lost %v, but Get returns %v and the missing blocks are %v", gone, err, w.missing(t))
 		}
-		if n := w.refs(t, h); gone && n != 0 || !gone && n != 2 {
+		if n := w.refs(t, h); n != 2 {
 			t.Fatalf("lost %v, but %d owners", gone, n)
 		}
 	}
@@ -447,10 +446,10 @@ func TestLostDirectory(t *testing.T) {
 	w.contents(t, 20)
 }
 
-// A lost directory that comes back holds nothing any more: it is cleared.
+// A lost directory that comes back serves its blocks again.
 func TestLostDirectoryComesBack(t *testing.T) {
 	w := newWorld(t, spread(t, "%a,%b"), smallSegments)
-	w.contents(t, 60)
+	before := w.contents(t, 60)
 	root := w.root()
 	w.close()
 	away := filepath.Join(root, "away")
@@ -465,7 +464,10 @@ func TestLostDirectoryComesBack(t *testing.T) {
 	}
 	configure(t, &w.opts, root, "%a,%b")
 	w.start(t)
-	hashes := w.contents(t, 60)
+	if missing := w.missing(t); len(missing) > 0 || w.isDistrusted() {
+		t.Errorf("%d blocks are still missing, or the index needs a rebuild", len(missing))
+	}
+	hashes := append(before, w.contents(t, 60)...)
 	if err := w.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -480,15 +482,15 @@ func TestLostDirectoryComesBack(t *testing.T) {
 func TestCrashWhileADirectoryIsGivenUp(t *testing.T) {
 	w := newWorld(t, spread(t, "%a,%b"), smallSegments)
 	w.contents(t, 60)
-	err := w.index.View(func(r kv.Reader) error {
-		page, err := index.LossAfter(r, func(_ object.Hash, id segment.ID) bool { return volume.SlotOf(id) == 2 }, object.Hash{}, 7)
+	for batch, err := range index.Select(w.index, func(b index.Block) bool { return volume.SlotOf(b.Segment) == 2 }) {
 		if err == nil {
-			err = w.committer.Update(t.Context(), func(tx *kv.Tx) error { return index.Lose(tx, page) })
+			err = w.committer.Update(t.Context(), func(tx *kv.Tx) error {
+				return index.SetDefect(tx, batch[0].Hash, batch[0].Location, index.Absent, true)
+			})
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 	root := w.root()
 	if err := os.RemoveAll(filepath.Join(root, "b")); err != nil {
@@ -499,7 +501,7 @@ func TestCrashWhileADirectoryIsGivenUp(t *testing.T) {
 	w.start(t)
 	sums(t, w)
 	u, err := w.Usage()
-	if err != nil || u.Blocks > 40 || u.Blocks < 20 {
+	if err != nil || u.Blocks > 40 || u.Blocks < 20 || int(u.Blocks)+len(w.missing(t)) != 60 {
 		t.Errorf("%+v, %v", u, err)
 	}
 	w.reconfigure(t, "%a")

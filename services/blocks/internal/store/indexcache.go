@@ -14,10 +14,11 @@ import (
 // indexCache caches the results of the index queries that background workers poll, until the next
 // commit.
 type indexCache struct {
-	usage  kv.Seen[map[segment.ID]index.Usage]
-	sweep  kv.Seen[sweepState]
-	queued kv.Seen[bool]
-	wanted kv.Seen[bool]
+	usage        kv.Seen[map[segment.ID]index.Usage]
+	sweep        kv.Seen[sweepState]
+	queued       kv.Seen[bool]
+	wanted       kv.Seen[bool]
+	firstMissing kv.Seen[[]hash]
 	// digests caches the digests of all partitions, indexed by the ring's number of partition bits.
 	digests [layout.MaxBits + 1]kv.Seen[[]blockapi.Digest]
 }

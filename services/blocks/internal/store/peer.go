@@ -79,35 +79,32 @@ func (s *Store) Sum(_ context.Context, of blockapi.Partitions) (sum blockapi.Dig
 	return sum, nil
 }
 
-// Confirm implements blockapi.Peer.
+// Confirm implements blockapi.Peer. The asking node deletes its copy of a confirmed block, so each
+// block is read from the disk first.
 func (s *Store) Confirm(ctx context.Context, epoch uint64, from object.NodeID, entries []blockapi.Entry) (lacking []int, err error) {
 	var want []index.Wanted
 	n := 0
-	err = s.index.View(func(r kv.Reader) error {
-		for _, e := range entries {
-			if !s.holdsFor(e.Hash, epoch) {
-				return fault.New(fault.Unavailable, "block %s is not at home here in epoch %d", e.Hash, epoch)
-			}
-			before := len(lacking)
-			bad := s.bad(e.Hash)
-			for _, o := range e.Owners {
-				held, err := index.Refers(r, e.Hash, index.IDOf(o))
-				if err != nil {
-					return err
-				}
-				if bad || !held {
-					lacking = append(lacking, n)
-				}
-				n++
-			}
-			if len(lacking) > before {
-				want = append(want, index.Wanted{Hash: e.Hash, From: from, Suspect: bad})
-			}
+	for _, e := range entries {
+		if !s.holdsFor(e.Hash, epoch) {
+			return nil, fault.New(fault.Unavailable, "block %s is not at home here in epoch %d", e.Hash, epoch)
 		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
+		intact, err := s.Intact(ctx, e.Hash)
+		if err != nil {
+			return nil, err
+		}
+		unreferenced, _, err := s.Lacking(e.Hash, e.Owners)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range e.Owners {
+			if !intact || slices.Contains(unreferenced, o) {
+				lacking = append(lacking, n)
+			}
+			n++
+		}
+		if !intact || len(unreferenced) > 0 {
+			want = append(want, index.Wanted{Hash: e.Hash, From: from, Suspect: !intact && len(unreferenced) < len(e.Owners)})
+		}
 	}
 	return lacking, s.Want(ctx, want)
 }

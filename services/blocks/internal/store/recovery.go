@@ -53,6 +53,8 @@ type Lost struct {
 	// Replicated reports whether other nodes also store a leaf (a range of block hashes). The
 	// references to the blocks of a replicated leaf can be recovered from the other nodes.
 	Replicated func(blockapi.Leaf) bool
+	// Sole, unless nil, reports whether this node is the only replica of a leaf.
+	Sole func(blockapi.Leaf) bool
 	// Census, unless nil, lists block references from the metadata, for the ranges of block hashes
 	// that no other node stores.
 	Census blockapi.Census
@@ -67,11 +69,15 @@ func (s *Store) Reindex(ctx context.Context, lost Lost, rest Rest) error {
 		alone = !lost.Replicated(blockapi.Leaf(leaf))
 	}
 	if alone && lost.Census != nil {
-		if err := lost.Census.Owners(ctx, s.restoreReferences(ctx, rest)); err != nil {
+		if err := lost.Census.Owners(ctx, s.restoreReferences(ctx, lost.Sole, rest)); err != nil {
 			return fault.Wrap(fault.KindOf(err), err, "cannot list the owners of blocks from the metadata")
 		}
 	}
-	if err := s.handleMissingFiles(ctx, lost.Replicated, rest); err != nil {
+	// Search could not scan the detached directories, so each needs a rebuild when it returns.
+	if err := s.committer.Update(ctx, func(tx *kv.Tx) error { index.SetDetached(tx, nil); return nil }); err != nil {
+		return err
+	}
+	if err := s.handleMissingFiles(ctx, rest); err != nil {
 		return err
 	}
 	for leaf := blockapi.Leaf(0); ; leaf++ {
@@ -94,12 +100,22 @@ func (s *Store) Reindex(ctx context.Context, lost Lost, rest Rest) error {
 }
 
 // restoreReferences returns a callback for Lost.Census that restores a manifest's references to the
-// blocks on this node.
-func (s *Store) restoreReferences(ctx context.Context, rest Rest) func(blockapi.Owner, []object.Hash) error {
+// blocks on this node. A block that only this node can have, and does not, is recorded as missing.
+func (s *Store) restoreReferences(ctx context.Context, sole func(blockapi.Leaf) bool, rest Rest) func(blockapi.Owner, []object.Hash) error {
 	return func(o blockapi.Owner, hashes []object.Hash) error {
 		began := time.Now()
-		for some := range slices.Chunk(hashes, index.MaxChange) {
-			if _, err := s.refer(ctx, s.committer.Update, o, some, false); err != nil {
+		for some := range slices.Chunk(hashes, index.MaxChange/2) {
+			err := s.committer.Update(ctx, func(tx *kv.Tx) error {
+				missing, err := index.Refer(tx, s.touch(o), some)
+				for _, h := range missing {
+					if err == nil && sole != nil && sole(blockapi.LeafOf(h)) {
+						s.gaps.Store(true)
+						err = index.ReferMissing(tx, s.touch(o), h)
+					}
+				}
+				return err
+			})
+			if err != nil {
 				return err
 			}
 		}

@@ -2,13 +2,11 @@ package store
 
 import (
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -22,26 +20,6 @@ type wanted struct {
 	wake chan struct{}
 	// missed has a token when others say that the node may lack blocks.
 	missed chan struct{}
-}
-
-// bad reports whether the copy of a block is known to be no good.
-func (s *Store) bad(h object.Hash) bool { return s.unreadable.at(h) != (segment.Location{}) }
-
-// suspect remembers that a copy cannot be read, and has it replaced.
-func (s *Store) suspect(ctx context.Context, h object.Hash, at segment.Location) {
-	s.unreadable.note(h, at)
-	var queued bool
-	err := s.index.View(func(r kv.Reader) error {
-		w, found, err := index.FindWanted(r, h)
-		queued = found && w.Suspect
-		return err
-	})
-	if err == nil && !queued {
-		err = s.Want(context.WithoutCancel(ctx), []index.Wanted{{Hash: h, Suspect: true}})
-	}
-	if err != nil {
-		s.opts.Log.LogAttrs(ctx, slog.LevelWarn, "a corrupt block is not queued: the next read tries again", slog.Any("error", err))
-	}
 }
 
 // Want queues blocks to be resynchronised at once; Due of the entries is
@@ -85,7 +63,7 @@ func (s *Store) want(ctx context.Context, blocks []index.Wanted, due time.Durati
 // Fetch implements blockapi.Node. The owner is believed for a while, for nothing refers to
 // the blocks before all of them are written.
 func (s *Store) Fetch(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash, from object.NodeID) error {
-	missing, err := s.Reference(ctx, epoch, owner, hashes)
+	missing, err := s.reference(ctx, epoch, owner, hashes, true)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
@@ -212,9 +190,11 @@ func (s *Store) Retry(ctx context.Context, blocks []index.Wanted) error {
 // whether there is a copy that is not known to be bad.
 func (s *Store) Lacking(h object.Hash, owners []blockapi.Owner) (lacking []blockapi.Owner, held bool, err error) {
 	err = s.index.View(func(r kv.Reader) error {
-		if _, held, err = index.FindBlock(r, h); err != nil {
+		b, found, err := index.FindBlock(r, h)
+		if err != nil {
 			return err
 		}
+		held = found && !b.Missing()
 		for _, o := range owners {
 			is, err := index.Refers(r, h, index.IDOf(o))
 			if err != nil {
@@ -226,7 +206,7 @@ func (s *Store) Lacking(h object.Hash, owners []blockapi.Owner) (lacking []block
 		}
 		return nil
 	})
-	return lacking, held && !s.bad(h), err
+	return lacking, held, err
 }
 
 // Owner reads one owner of a block here, if there is one.
@@ -246,7 +226,7 @@ func (s *Store) Owner(h object.Hash) (o blockapi.Owner, found bool, err error) {
 // epoch fences it. It says no when there is no such block.
 func (s *Store) Refer(ctx context.Context, h object.Hash, owners []blockapi.Owner) (bool, error) {
 	for _, o := range owners {
-		missing, err := s.refer(ctx, s.committer.Update, o, []object.Hash{h}, true)
+		missing, err := s.refer(ctx, s.committer.Update, o, []object.Hash{h})
 		if err != nil || len(missing) > 0 {
 			return false, err
 		}
@@ -261,7 +241,7 @@ func (s *Store) Take(ctx context.Context, owner blockapi.Owner, b blockapi.Block
 	if err := s.Writable(); err != nil {
 		return err
 	}
-	err := s.write(ctx, s.committer.Update, owner, b, s.unreadable.at(b.Hash))
+	err := s.write(ctx, s.committer.Update, owner, b)
 	if err == nil {
 		s.counters.Repaired.Add(1)
 	}

@@ -13,10 +13,8 @@ import (
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
-	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -31,12 +29,12 @@ func (s *Store) indexedEnds(idx Index, dirs []volume.Dir) (map[segment.ID]int64,
 	if err != nil {
 		return nil, err
 	}
-	s.gaps.Store(usage[nowhere].LiveBlocks > 0)
+	s.gaps.Store(usage[index.Nowhere].LiveBlocks > 0)
 	durable := make(map[segment.ID]int64, len(usage))
 	var gone []string
 	for id, u := range usage {
 		durable[id] = u.End
-		if u.LiveBlocks == 0 || id == nowhere {
+		if u.LiveBlocks == 0 || id == index.Nowhere {
 			continue
 		}
 		at := slices.IndexFunc(dirs, func(d volume.Dir) bool { return d.Slot == volume.SlotOf(id) })
@@ -109,7 +107,7 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 	switch {
 	case found && known.Location == e.Location:
 		if f.lost.RolledBack && !s.log.Whole(e.Location) {
-			e.Segment = nowhere
+			e.Segment = index.Nowhere
 			f.found = append(f.found, relocation{e, known.Location})
 		}
 	case found:
@@ -129,7 +127,7 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 			return err
 		}
 		if referred {
-			e.Segment = nowhere
+			e.Segment = index.Nowhere
 			f.found = append(f.found, relocation{Entry: e})
 		}
 	}
@@ -146,7 +144,7 @@ func (s *Store) LostBlocks() (n int64) {
 		return 0
 	}
 	err := s.index.View(func(r kv.Reader) error {
-		usage, err := index.SegmentUsage(r, nowhere)
+		usage, err := index.SegmentUsage(r, index.Nowhere)
 		n = usage.LiveBlocks
 		return err
 	})
@@ -178,28 +176,20 @@ func (f *segmentScanner) flush() error {
 	return err
 }
 
-// applyRelocations writes corrections to the index. Blocks without any location are queued for
-// fetching from other nodes.
+// applyRelocations writes corrections to the index.
 func (s *Store) applyRelocations(ctx context.Context, all []relocation) error {
 	if len(all) == 0 {
 		return nil
 	}
-	var lost []index.Wanted
-	for _, p := range all {
-		if p.Segment == nowhere {
-			lost = append(lost, index.Wanted{Hash: p.Hash, Suspect: true})
-		}
-	}
-	if len(lost) > 0 {
-		s.gaps.Store(true) // set before the commit, so that no manifest can reference a lost block without resending the block
-	}
-	err := s.committer.Update(ctx, func(tx *kv.Tx) error {
+	return s.committer.Update(ctx, func(tx *kv.Tx) (err error) {
 		for _, p := range all {
-			var err error
+			if p.Segment == index.Nowhere {
+				s.gaps.Store(true)
+			}
 			if p.was == (segment.Location{}) {
 				err = index.RestoreLocation(tx, p.Entry)
-			} else {
-				_, err = index.Move(tx, p.Hash, p.was, p.Location)
+			} else if _, err = index.Move(tx, p.was, p.Entry); err == nil {
+				err = index.Expedite(tx, p.Hash, s.now())
 			}
 			if err != nil {
 				return err
@@ -207,74 +197,29 @@ func (s *Store) applyRelocations(ctx context.Context, all []relocation) error {
 		}
 		return nil
 	})
-	if err == nil && len(lost) > 0 {
-		err = s.Want(ctx, lost)
-	}
-	if fault.Is(err, fault.Overloaded) {
-		return nil // the queue is full; the remaining blocks are detected when they are read
-	}
-	return err
 }
 
-// handleMissingFiles handles the blocks in missing segment files. A replicated block is removed
-// from the index, so that resync fetches the block again. Any other block is marked as lost, by a
-// move to the pseudo-segment named `nowhere`.
-func (s *Store) handleMissingFiles(ctx context.Context, replicated func(blockapi.Leaf) bool, rest Rest) error {
-	gone := func(h object.Hash, id segment.ID) bool {
-		return !s.log.Has(id) && (id != nowhere || replicated(blockapi.LeafOf(h)))
-	}
-	var page index.Loss
-	for {
-		began := time.Now()
-		err := s.index.View(func(r kv.Reader) (err error) {
-			page, err = index.LossAfter(r, gone, page.Next, loseChange)
-			return err
-		})
-		if err != nil || page.None {
-			return err
-		}
-		sole, err := s.extractSoleCopies(&page, replicated)
+// handleMissingFiles marks the blocks of missing segment files as missing. They keep their
+// references, because other replicas may have lost them too.
+func (s *Store) handleMissingFiles(ctx context.Context, rest Rest) error {
+	began := time.Now()
+	for batch, err := range index.Select(s.index, func(b index.Block) bool { return !s.log.Has(b.Segment) }) {
 		if err != nil {
 			return err
 		}
-		if err := s.applyRelocations(ctx, sole); err != nil {
+		moves := make([]relocation, len(batch))
+		for i, b := range batch {
+			moves[i] = relocation{b.Record(), b.Location}
+			moves[i].Segment = index.Nowhere
+		}
+		if err := s.applyRelocations(ctx, moves); err != nil {
 			return err
 		}
-		if err := s.committer.Update(ctx, func(tx *kv.Tx) error { return index.Lose(tx, page) }); err != nil {
-			return err
-		}
-		s.opts.Log.LogAttrs(ctx, slog.LevelError, "blocks are lost because their segment files are missing",
-			slog.Int64("blocks", page.Blocks), slog.Int("which no other node holds", len(sole)))
+		s.opts.Log.LogAttrs(ctx, slog.LevelError, "blocks are missing because their segment files are gone", slog.Int("blocks", len(batch)))
 		if err := rest(ctx, time.Since(began)); err != nil {
 			return err
 		}
+		began = time.Now()
 	}
-}
-
-// extractSoleCopies removes the blocks that no other node stores from the given page, and returns
-// index corrections that mark these blocks as lost.
-func (s *Store) extractSoleCopies(page *index.Loss, replicated func(blockapi.Leaf) bool) (sole []relocation, err error) {
-	var last object.Hash
-	rest := page.Refs[:0]
-	for _, ref := range page.Refs {
-		if replicated(blockapi.LeafOf(ref.Hash)) {
-			rest = append(rest, ref)
-			continue
-		}
-		if ref.Hash == last {
-			continue
-		}
-		last = ref.Hash
-		known, found, err := s.find(ref.Hash)
-		if err != nil {
-			return nil, err
-		}
-		if found {
-			e := segment.Entry{Location: known.Location, Hash: ref.Hash, Encoding: known.Encoding, PlainBytes: known.PlainBytes}
-			e.Segment = nowhere
-			sole = append(sole, relocation{e, known.Location})
-		}
-	}
-	page.Refs = rest
-	return sole, nil
+	return nil
 }

@@ -107,8 +107,6 @@ type Store struct {
 	codec     *blockcodec.Codec
 	now       func() time.Duration
 	gc        *collector
-	// unreadable are the blocks that a Put brings back.
-	unreadable places
 	// gaps: some blocks are nowhere.
 	gaps    atomic.Bool
 	epoch   epochs
@@ -201,7 +199,8 @@ func Open(dir string, idx Index, opts Options) (*Store, error) {
 	if err := s.employ(opts.Work); err != nil {
 		return nil, err
 	}
-	opts.Segments.Uncut = opts.Damaged()
+	// A last segment that was missing and has returned must be closed, so that compaction recovers its blocks.
+	opts.Segments.Uncut = opts.Damaged() || s.gaps.Load()
 	s.log, err = volume.Open(dirs, opts.Segments, durable)
 	return s, err
 }
@@ -227,7 +226,7 @@ func claim(idx kv.Store, segments string) error {
 	files, err := glob.In(segments, "*")
 	if err != nil || len(files) > 0 {
 		return fault.New(fault.Corrupt, "%s holds blocks that the index knows nothing of: "+
-			"restore the index, or move the segments away to start as an empty node", segments)
+			"restore the index. Do not delete the segments: they may be the only copy", segments)
 	}
 	var b kv.Batch
 	index.SetMark(&b, markClaimed, nil)
@@ -278,15 +277,12 @@ func (s *Store) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b b
 		return err
 	}
 	s.counters.Puts.Add(1)
-	bad := s.unreadable.at(b.Hash)
-	if bad == (segment.Location{}) {
-		var err error
-		if bad, err = s.misplaced(b.Hash); err != nil {
-			return err
-		}
+	intact, err := s.Intact(ctx, b.Hash)
+	if err != nil {
+		return err
 	}
-	if bad == (segment.Location{}) {
-		missing, err := s.refer(ctx, s.fenced(epoch), owner, []object.Hash{b.Hash}, true)
+	if intact {
+		missing, err := s.refer(ctx, s.fenced(epoch), owner, []object.Hash{b.Hash})
 		if err != nil {
 			return err
 		}
@@ -295,22 +291,37 @@ func (s *Store) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b b
 			return nil
 		}
 	}
-	return s.write(ctx, s.fenced(epoch), owner, b, bad)
+	return s.write(ctx, s.fenced(epoch), owner, b)
 }
 
-// write stores a block in place of the bad copy, if there is one.
-func (s *Store) write(ctx context.Context, commit commit, owner blockapi.Owner, b blockapi.Block, bad segment.Location) error {
+// write stores a block, in place of any older copy.
+func (s *Store) write(ctx context.Context, commit commit, owner blockapi.Owner, b blockapi.Block) error {
 	at, err := s.durably(ctx, b)
 	if err != nil {
 		return err
 	}
 	defer s.log.Settle(at)
-	known := index.Block{Location: at, Encoding: b.Encoding, PlainBytes: b.PlainBytes}
-	err = commit(ctx, func(tx *kv.Tx) error {
-		return index.PutBlock(tx, s.touch(owner), b.Hash, known, bad)
+	return s.indexRecords(ctx, commit, owner, segment.Entry{Location: at, Hash: b.Hash, Encoding: b.Encoding, PlainBytes: b.PlainBytes})
+}
+
+// indexRecords adds durable records to the index in one commit. If a record replaces a missing
+// block, the failed repair of that block is retried at once, which takes it off the list of errors.
+func (s *Store) indexRecords(ctx context.Context, commit commit, owner blockapi.Owner, records ...segment.Entry) error {
+	repaired := false
+	err := commit(ctx, func(tx *kv.Tx) error {
+		for _, e := range records {
+			old, err := index.PutBlock(tx, s.touch(owner), e.Hash, index.Block{Location: e.Location, Encoding: e.Encoding, PlainBytes: e.PlainBytes})
+			if err == nil && old.Missing() {
+				repaired, err = true, index.Expedite(tx, e.Hash, s.now())
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	})
-	if err == nil {
-		s.unreadable.forget(b.Hash)
+	if repaired {
+		s.wakeUp()
 	}
 	return err
 }
@@ -382,7 +393,9 @@ func (s *Store) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, err
 // stored. What is wrong is counted and queued, to be replaced by the copy of
 // another node. Errors: NotFound, Corrupt.
 func (s *Store) Verify(ctx context.Context, h object.Hash) (storedBytes int64, err error) {
+	var verified segment.Location
 	b, err := s.reading(ctx, h, func(b blockapi.Block, at segment.Location) error {
+		verified = at
 		if err := s.log.Check(segment.Entry{Location: at, Hash: h, Encoding: b.Encoding, PlainBytes: b.PlainBytes}); err != nil {
 			return err
 		}
@@ -394,10 +407,9 @@ func (s *Store) Verify(ctx context.Context, h object.Hash) (storedBytes int64, e
 	if err != nil {
 		return 0, err
 	}
-	s.unreadable.forget(h) // whatever was wrong before
 	storedBytes = int64(len(b.Data))
 	s.opts.Buffers.Put(b.Data)
-	return storedBytes, nil
+	return storedBytes, s.recordVerified(ctx, h, verified)
 }
 
 // reading reads a block that passes a check, nil for none.
@@ -430,12 +442,12 @@ func (s *Store) reading(ctx context.Context, h object.Hash, check func(blockapi.
 				s.counters.CorruptReads.Add(1)
 				s.opts.Log.LogAttrs(ctx, slog.LevelError, "a stored block is corrupt",
 					slog.String("block", h.String()), slog.Any("error", err))
-				s.suspect(ctx, h, at)
+				s.recordUnreadable(ctx, h, at)
 			}
 			return b, err
 		}
 	}
-	s.suspect(ctx, h, at)
+	s.recordUnreadable(ctx, h, at)
 	return blockapi.Block{}, fault.New(fault.Corrupt, "block %s: its segment is missing", h)
 }
 
@@ -485,19 +497,27 @@ func (s *Store) liesAt(h object.Hash, at segment.Location) bool {
 	return err != nil || found && now.Location == at
 }
 
-// Reference implements blockapi.Node.
+// Reference implements blockapi.Node. It refuses blocks that are known to be missing, and reads the
+// others only while the index is being rebuilt.
 func (s *Store) Reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
+	return s.reference(ctx, epoch, owner, hashes, s.opts.Damaged())
+}
+
+// reference references blocks, and returns the ones that it could not. With verify, it references
+// only Intact blocks.
+func (s *Store) reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash, verify bool) (missing []object.Hash, err error) {
 	if err := s.epoch.check(epoch); err != nil {
 		s.counters.OldEpochs.Add(1)
 		return nil, err
 	}
-	hashes, missing, err := s.standing(hashes)
-	if err != nil {
-		return nil, err
+	if verify {
+		if hashes, missing, err = s.splitIntact(ctx, hashes); err != nil {
+			return nil, err
+		}
 	}
 	for len(hashes) > 0 {
 		n := min(len(hashes), index.MaxChange)
-		part, err := s.refer(ctx, s.fenced(epoch), owner, hashes[:n], false)
+		part, err := s.refer(ctx, s.fenced(epoch), owner, hashes[:n])
 		if err != nil {
 			return nil, err
 		}
@@ -507,14 +527,8 @@ func (s *Store) Reference(ctx context.Context, epoch uint64, owner blockapi.Owne
 	return missing, nil
 }
 
-// refer references known blocks. With peek it looks first, and commits nothing
-// when none is known.
-func (s *Store) refer(ctx context.Context, commit commit, owner blockapi.Owner, hashes []object.Hash, peek bool) (missing []object.Hash, err error) {
-	if peek {
-		if _, found, err := s.find(hashes[0]); err != nil || !found {
-			return hashes, err
-		}
-	}
+// refer references known blocks in one commit, and returns the unknown and missing ones.
+func (s *Store) refer(ctx context.Context, commit commit, owner blockapi.Owner, hashes []object.Hash) (missing []object.Hash, err error) {
 	err = commit(ctx, func(tx *kv.Tx) error {
 		missing, err = index.Refer(tx, s.touch(owner), hashes)
 		return err

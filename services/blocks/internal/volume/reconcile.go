@@ -28,12 +28,23 @@ type Seen struct {
 type Plan struct {
 	// Open are the further directories in use, in the order of the configuration.
 	Open []Opening
+	// Returned are the directories among them that had been lost or left out, and hold segments.
+	Returned []Opening
 	// Lose are those that were declared lost, Forget those that were left out of
 	// the configuration once nothing lived in them.
 	Lose, Forget []Known
 	// Highest is the highest slot that was ever given.
 	Highest Slot
 }
+
+// Opens reports whether a directory is in use under the plan. The main directory always is.
+func (p Plan) Opens(slot Slot) bool {
+	return slot == 0 || slices.ContainsFunc(p.Open, func(o Opening) bool { return o.Slot == slot })
+}
+
+// lostCaveat follows every suggestion of =lost. A node cannot ask other replicas before it starts.
+const lostCaveat = "This node cannot tell whether its blocks have another replica. With a replication factor of 1, " +
+	"their objects stay unreadable until the disk is listed again or they are restored"
 
 // Opening is a directory in use.
 type Opening struct {
@@ -107,7 +118,7 @@ func (r *reconciler) open(s Spec) error {
 	k, was := r.remembered(s.Path)
 	was = was && !r.found(k.Slot) // else it has moved
 	isKnown := slices.ContainsFunc(r.known, func(k Known) bool { return k.Slot == at.Slot })
-	lost := "mount its disk; if the disk is gone for good, write " + s.Path + "=lost, and its blocks are fetched from other nodes"
+	lost := "mount its disk; if the disk is permanently gone, write " + s.Path + "=lost. " + lostCaveat
 	switch {
 	case at.Missing && was:
 		return fault.New(fault.Invalid, "%s is not there, but held data directory %d with %d blocks: %s", s.Path, k.Slot, k.LiveBlocks, lost)
@@ -116,22 +127,23 @@ func (r *reconciler) open(s Spec) error {
 	case at.Slot == 0 && was:
 		return fault.New(fault.Invalid, "%s holds no data directory, but held number %d with %d blocks: %s", s.Path, k.Slot, k.LiveBlocks, lost)
 	case at.Slot == 0 && at.Segments:
-		return fault.New(fault.Invalid, "%s holds segments of blocks, but nothing says of which node: give an empty directory", s.Path)
+		return fault.New(fault.Invalid, "%s holds segments of blocks, but nothing says of which node: list another, empty directory, and keep this one: it may hold the only copy of its blocks", s.Path)
 	case at.Slot == 0 && s.Use == Drain:
 		return fault.New(fault.Invalid, "%s is read-only, but never held blocks of this node: leave it out, or write its capacity", s.Path)
 	case at.Slot == 0:
 		return r.add(s)
 	case at.Node != r.self:
-		return fault.New(fault.Invalid, "%s is a data directory of node %s, and this is node %s: give an empty directory", s.Path, at.Node, r.self)
+		return fault.New(fault.Invalid, "%s is a data directory of node %s, and this is node %s: list another, empty directory, and keep this one: it may hold the only copy of its blocks", s.Path, at.Node, r.self)
 	case !isKnown && !at.Segments && s.Use == Write:
 		return r.add(s) // as good as new: a crash came between its mark and the index, or it was left out once
-	case slices.ContainsFunc(r.plan.Open, func(o Opening) bool { return o.Slot == at.Slot }):
-		return fault.New(fault.Invalid, "%s is data directory %d, and so is another one listed: one is a copy of the other, list only the original", s.Path, at.Slot)
+	case r.plan.Opens(at.Slot):
+		return fault.New(fault.Invalid, "%s is data directory %d, and so is another one listed: one is a copy of the other, list only the original, and keep the other until hangar health reports no lost data", s.Path, at.Slot)
 	case !isKnown && at.Slot > r.plan.Highest:
-		return fault.New(fault.Invalid, "%s is data directory %d of this node and holds blocks, but the index knows nothing of it: restore the index, or empty the directory", s.Path, at.Slot)
+		return fault.New(fault.Invalid, "%s is data directory %d of this node and holds blocks, but the index knows nothing of it: restore the index, or move the directory named index out of the main directory to have it rebuilt. The blocks may be the only copy", s.Path, at.Slot)
 	}
-	// One that was forgotten or lost and comes back holds nothing that is
-	// remembered: it is cleared as any segment in which nothing lives.
+	if !isKnown && at.Segments {
+		r.plan.Returned = append(r.plan.Returned, Opening{Spec: s, Slot: at.Slot})
+	}
 	r.plan.Open = append(r.plan.Open, Opening{Spec: s, Slot: at.Slot})
 	return nil
 }
@@ -154,8 +166,8 @@ func (r *reconciler) rest() error {
 		switch {
 		case opened || lost:
 		case k.LiveBlocks > 0:
-			return fault.New(fault.Invalid, "%s (data directory %d) is not listed any more, but holds %d blocks: list it as %s=ro until it is empty, or as %s=lost if its disk is gone for good",
-				k.Path, k.Slot, k.LiveBlocks, k.Path, k.Path)
+			return fault.New(fault.Invalid, "%s (data directory %d) is not listed any more, but holds %d blocks: list it as %s=ro until it is empty, or as %s=lost if its disk is permanently gone. %s",
+				k.Path, k.Slot, k.LiveBlocks, k.Path, k.Path, lostCaveat)
 		default:
 			r.plan.Forget = append(r.plan.Forget, k)
 		}

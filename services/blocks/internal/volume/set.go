@@ -130,6 +130,14 @@ func (s *Set) Run(ctx context.Context) error {
 	})
 }
 
+// Rescue is that of segment.Log, for all directories. It must not be called while Run runs.
+func (s *Set) Rescue() (err error) {
+	for _, v := range s.volumes {
+		err = errors.Join(err, v.log.Rescue())
+	}
+	return err
+}
+
 // Close closes all files; callers have ended everything else.
 func (s *Set) Close() error {
 	var errs []error
@@ -325,6 +333,19 @@ func (s *Set) ScanFrom(id segment.ID, from int64, visit func(segment.Entry) erro
 func (s *Set) Has(id segment.ID) bool {
 	v := s.of(id)
 	return v != nil && v.log.Has(id)
+}
+
+// Reliable reports whether a segment is in a directory that is neither failing nor being drained.
+func (s *Set) Reliable(id segment.ID) bool {
+	v := s.of(id)
+	return v != nil && v.Use == Write && v.trouble() == nil
+}
+
+// Evict is that of segment.Log.
+func (s *Set) Evict(at segment.Location) {
+	if v := s.of(at.Segment); v != nil {
+		v.log.Evict(at)
+	}
 }
 
 // Whole is that of segment.Log.

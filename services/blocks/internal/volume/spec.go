@@ -124,7 +124,7 @@ func parseSpec(item string) (Spec, error) {
 	case "lost":
 		s.Use = Lost
 		if path == Main {
-			return Spec{}, fault.New(fault.Invalid, "the main directory cannot be declared lost: it makes the node what it is. Start a new node, and remove the old one from the layout")
+			return Spec{}, fault.New(fault.Invalid, "the main directory cannot be declared lost: it makes the node what it is. Start a new node, and remove the old one from the layout. Keep its other directories: with a replication factor of 1 they hold the only copy of their blocks")
 		}
 	default:
 		var err error

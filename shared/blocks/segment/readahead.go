@@ -1,0 +1,97 @@
+package segment
+
+import (
+	"sync"
+
+	"hangar.example/hangar.git/shared/disk/osfile"
+)
+
+// A download reads several neighbouring records at once, slightly out of order, through a descriptor
+// that all requests share. The kernel takes that for random access and reads in small pieces, between
+// which a hard disk seeks. So the log asks for each record in one request, recognizes sequential
+// readers itself, and asks for long runs ahead of them. The data waits in the page cache.
+const (
+	// prefetchFrom is the size from which a record takes more than one read.
+	prefetchFrom = 128 << 10
+	// reorderBytes is how far from a reader's position a record may be, and still continue its run.
+	reorderBytes = 8 << 20
+	// Read-ahead begins after sequentialFrom bytes, so that a small object costs no more than its size.
+	sequentialFrom = 5 << 20
+	// A run is an eighth of what the reader has consumed, within these bounds. That limits the
+	// waste at the end of an object.
+	minRun, maxRun = 3 << 20, 16 << 20
+	// trackedReaders is the number of sequential readers that are recognized in one file.
+	trackedReaders = 8
+)
+
+// cachedFile is a File with control over the page cache. Both methods are only advice.
+type cachedFile interface {
+	Prefetch(offset, length int64)
+	Evict(offset, length int64)
+}
+
+// Prefetch implements cachedFile.
+func (f *osFile) Prefetch(offset, length int64) { osfile.Prefetch(f.File, offset, length) }
+
+// Evict implements cachedFile.
+func (f *osFile) Evict(offset, length int64) { osfile.DropCache(f.File, offset, length) }
+
+// Evict drops a record from the page cache where the system allows it, so that the next Read tests
+// the disk.
+func (l *Log) Evict(at Location) {
+	s, err := l.acquire(at.Segment)
+	if err != nil {
+		return
+	}
+	defer func() { _ = s.release() }() // nothing was written
+	if f, ok := s.f.(cachedFile); ok {
+		f.Evict(at.Offset/pageBytes*pageBytes, at.StoredBytes+2*pageBytes) // partial pages would stay
+	}
+}
+
+// prefetch announces the read of a record.
+func (s *file) prefetch(at Location) {
+	f, ok := s.f.(cachedFile)
+	if !ok || at.StoredBytes <= prefetchFrom {
+		return
+	}
+	from, to := s.readers.plan(at.Offset-recordHeader, at.End())
+	if to = min(to, s.written.Load()); from < to {
+		f.Prefetch(from, to-from)
+	}
+}
+
+// readAhead tracks the sequential readers of a file. It does no I/O, and is safe for concurrent use.
+type readAhead struct {
+	mu   sync.Mutex
+	runs [trackedReaders]run // most recently used first; guarded by mu
+}
+
+// run is a range of the file in which a reader has consumed so many bytes. The range up to
+// `requested` has been prefetched.
+type run struct{ start, end, consumed, requested int64 }
+
+// plan returns the range to prefetch for a read of the given range. The result includes the read
+// itself: asking for cached pages is cheap, and they may have been evicted.
+func (a *readAhead) plan(from, to int64) (int64, int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r, slot := run{start: from, end: to}, len(a.runs)-1
+	for i, old := range a.runs {
+		if old.consumed > 0 && from > old.end-reorderBytes && to < old.end+reorderBytes {
+			r, slot = old, i
+			break
+		}
+	}
+	frontier := r.end
+	r.start, r.end = min(r.start, from), max(r.end, to)
+	r.consumed = min(r.consumed+to-from, r.end-r.start)
+	// The records of other objects may lie in between. Reading over them pays only if they are few.
+	if r.consumed >= sequentialFrom && 3*r.consumed >= 2*(r.end-r.start) && r.end > r.requested {
+		r.requested = r.end + min(max(r.consumed/8, minRun), maxRun)
+		from, to = min(from, frontier), r.requested
+	}
+	copy(a.runs[1:slot+1], a.runs[:slot])
+	a.runs[0] = r
+	return from, to
+}
