@@ -61,7 +61,8 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone)})
 		s, err := New(c.Blocks, Deps{
 			Server: p.Conn, Caller: p.Conn, Control: p.Mirror,
-			Verifier: versions.NewVerifier(rows, p.Now), Purger: versions.NewPurger(rows, p.Now), Census: versions.NewCensus(rows, func() []object.BucketID { return p.Mirror.View().BucketIDs() }),
+			Verifier: versions.NewVerifier(rows, p.Clock.Confirmed), Purger: versions.Store{Rows: rows, Now: p.Clock.Now, Confirm: p.Clock.Confirm}.Purger(),
+			Census:    versions.NewCensus(rows, func() []object.BucketID { return p.Mirror.View().BucketIDs() }),
 			Telemetry: p.Telemetry, Buffers: buffers,
 		})
 		if fault.Is(err, fault.Invalid) {

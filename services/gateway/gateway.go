@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
@@ -168,6 +169,8 @@ type Deps struct {
 	Hold <-chan struct{}
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
+	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
+	Clock *clockguard.Guard
 }
 
 // Gateway serves the S3 and K2V APIs.
@@ -228,13 +231,13 @@ func (g *Gateway) Run(ctx context.Context) error {
 	}
 	defer g.workers.Close()
 	copies := g.newReplicator()
-	store := objects.New(g.deps.Rows, g.deps.Blocks, log, objects.Config{
+	store := objects.New(g.deps.Rows, g.deps.Blocks, log, g.withClockGuard(objects.Config{
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
 		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, Identities: g.identities, Gaps: g.gaps, While: g.deps.While,
 		Limits: g.limits, Notifications: g.notifications, CommonNotes: g.commonNotes, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
-	})
+	}))
 	g.store.Store(store)
 	seen := newMetrics(g.deps.Telemetry.Registry, "s3")
 	defer seen.unregister()

@@ -82,6 +82,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) error {
 			Fresh:      func(ctx context.Context) error { return rows.Outages().Explain(ctx, p.Mirror.Fresh) },
 			Telemetry:  p.Telemetry,
 			Now:        p.Now,
+			Clock:      p.Clock,
 		})
 		if err != nil {
 			return err

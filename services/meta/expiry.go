@@ -2,8 +2,10 @@ package meta
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/meta/internal/expirer"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
@@ -33,6 +35,10 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			blockrpc.Release(ctx, s.deps.Caller, process.Rings{Mirror: s.deps.Control}.HintsTogether(), all...)
 		},
 	}
+	clock := s.deps.Clock
+	if clock != nil {
+		e.Versions.Now, e.Versions.Confirm = clock.Now, clock.Confirm
+	}
 	return n.set.Task(work.TaskOptions{
 		WorkerOptions: work.WorkerOptions{Name: "expiry", Tranquility: restful, Notes: func() []string {
 			return []string{fmt.Sprintf("since the start: %d objects looked at, %d of them expired or lost old versions, %d are locked",
@@ -40,6 +46,12 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
 			next, end, err := e.Step(ctx, cursor)
+			if errors.Is(err, clockguard.ErrPaused) {
+				return work.Step{Progress: err.Error(), Done: true}, nil
+			}
+			if end && clock != nil {
+				clock.Save() // daily, while the disk is awake anyway
+			}
 			return work.Step{Cursor: next, Progress: fmt.Sprintf("%d objects looked at since the start", e.Examined.Load()), Done: end}, err
 		},
 		Interval: work.Daily, Prompt: true,

@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/meta/internal/admission"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
@@ -90,6 +91,8 @@ type Deps struct {
 	// Now is the wall clock, by which delete markers grow old; nil means
 	// time.Now.
 	Now func() time.Time
+	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
+	Clock *clockguard.Guard
 }
 
 // Service is a metadata node.
@@ -141,6 +144,9 @@ func New(cfg Config, deps Deps) (*Service, error) {
 	if err := data(cfg.Dir, node).Check(deps.Control.View()); err != nil {
 		return nil, err
 	}
+	if deps.Clock != nil {
+		deps.Clock.Restore(cfg.Dir)
+	}
 	rows := filepath.Join(cfg.Dir, rowsDir)
 	ages, err := openAgeTracker(deps.Control.View(), node, rows)
 	if err != nil {
@@ -189,6 +195,9 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Defer("allowance", func(context.Context) error { s.meter.Close(); return nil })
 		n, err := s.load(g)
 		if err != nil {
+			return err
+		}
+		if err := s.persistClock(g, n.set); err != nil {
 			return err
 		}
 		if err := s.ages.start(g, n.store.Changes, func() nodeapi.Age { return s.deps.Control.View().Age(s.node) }); err != nil {

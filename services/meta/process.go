@@ -63,7 +63,7 @@ func (c *ProcessConfig) run(ctx context.Context, version string) (ended error) {
 		if err := p.AwaitControl(ctx); err != nil {
 			return err
 		}
-		s, err := New(c.Meta, Deps{Server: p.Conn, Caller: p.Conn, Control: p.Mirror, Fresh: p.Mirror.Fresh, Telemetry: p.Telemetry, Now: p.Now, Others: true})
+		s, err := New(c.Meta, Deps{Server: p.Conn, Caller: p.Conn, Control: p.Mirror, Fresh: p.Mirror.Fresh, Telemetry: p.Telemetry, Now: p.Now, Clock: p.Clock, Others: true})
 		switch {
 		case fault.Is(err, fault.Precondition):
 			return c.refill(ctx, p, err)

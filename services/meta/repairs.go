@@ -122,7 +122,7 @@ func (r *tables) examine(ctx context.Context, at []byte) (work.Step, error) {
 // tidying makes the step of a repair that removes left-overs from some tables.
 func (s *Service) tidying(n node, first, last metaapi.Table) func(context.Context, []byte) (work.Step, error) {
 	t := &leftovers.Tidier{
-		Self: s.node, Table: n.rows, Ring: s.ring, Rows: n.client, Now: s.deps.Now,
+		Self: s.node, Table: n.rows, Ring: s.ring, Rows: n.client, Now: s.confirmedTime,
 		HasBucket: func(b object.BucketID) bool {
 			v := s.deps.Control.View()
 			return v.Bucket(b) != nil || v.WasDeleted(b)

@@ -70,6 +70,7 @@ func (s *server) services(ctx context.Context, before datadir.Access, ready func
 		return err
 	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
+	s.clock = process.GuardClock(s.g, s.t, s.now, s.mirror, "meta", n.meta)
 	return s.serve(ctx, n, before, ready)
 }
 
@@ -219,7 +220,7 @@ func (s *server) meta(ctx context.Context, n conns) error {
 	if !s.member.Runs(membership.Meta) {
 		return nil
 	}
-	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Others: true, Stirred: s.mirror.Current})
+	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Clock: s.clock, Others: true, Stirred: s.mirror.Current})
 	if err != nil {
 		return s.member.Refill(ctx, err)
 	}
@@ -243,7 +244,8 @@ func (s *server) blocks(n conns, rows metaapi.Rows) error {
 		return nil
 	}
 	b, err := blocks.New(s.c.Blocks, blocks.Deps{
-		Server: n.blocks, Caller: n.blocks, Control: s.mirror, Verifier: versions.NewVerifier(rows, s.now), Purger: versions.NewPurger(rows, s.now),
+		Server: n.blocks, Caller: n.blocks, Control: s.mirror, Verifier: versions.NewVerifier(rows, s.clock.Confirmed),
+		Purger: versions.Store{Rows: rows, Now: s.clock.Now, Confirm: s.clock.Confirm}.Purger(),
 		Census: versions.NewCensus(rows, func() []object.BucketID { return s.mirror.View().BucketIDs() }), Telemetry: s.t, Buffers: s.buffers,
 	})
 	if err != nil {
@@ -263,7 +265,7 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 		return nil
 	}
 	deps := gateway.Deps{
-		Rows: rows, While: rows.While, Blocks: content, View: s.mirror.View, Await: s.mirror.WaitRevision, Telemetry: s.t, Now: s.now, Bus: n.gateway,
+		Rows: rows, While: rows.While, Blocks: content, View: s.mirror.View, Await: s.mirror.WaitRevision, Telemetry: s.t, Now: s.now, Clock: s.clock, Bus: n.gateway,
 		Conn: n.gateway, Fresh: func(ctx context.Context) error { return rows.Outages().Explain(ctx, s.mirror.Fresh) },
 	}
 	deps.Buckets, deps.Management, deps.Told = adm.Buckets(), adm.Management(), adm.SendEvents
@@ -297,7 +299,7 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 
 // register makes a service visible, as it is when it is a process of its own.
 func (s *server) register(conn *rpc.Conn, id process.Identity) error {
-	id.Now = s.now
+	id.Now, id.Clock = s.now, s.clock
 	if id.Node.Service == "admin" { // they are those of the process: one of its services tells them
 		id.Warnings = s.t.Health.Warnings
 	}

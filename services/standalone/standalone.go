@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
@@ -238,6 +239,7 @@ type server struct {
 	lane    *rpc.Lane
 	mirror  *control.Mirror
 	now     func() time.Time // the wall clock
+	clock   *clockguard.Guard
 	// failing are those of the storage nodes that run.
 	failing   []func() error
 	lacking   bool         // folders here hold nothing of what is stored

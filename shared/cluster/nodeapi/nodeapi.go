@@ -88,6 +88,8 @@ type Status struct {
 	ReadOnly bool `json:"readOnly,omitempty"`
 	// Clock is what time the node thinks it is; zero for one that does not say.
 	Clock time.Time `json:"clock,omitzero"`
+	// ClockJumped is set while the node has seen an unconfirmed jump of Clock.
+	ClockJumped bool `json:"clockJumped,omitempty"`
 	// Directories are those of a node that may have several.
 	Directories []Directory `json:"directories,omitempty"`
 	// Age is how far the node's data has come; 0: it does not say.

@@ -204,7 +204,7 @@ func (c *Change) Remove(n record.VersionName, bypass bool) (record.ObjectHead, e
 		return record.ObjectHead{}, err
 	}
 	gone := *found
-	if err := checkLock(&gone, c.s.Now(), bypass); err != nil {
+	if err := checkLock(&gone, c.RetentionTime(gone.Retention), bypass); err != nil {
 		return gone, err
 	}
 	c.removed = append(c.removed, gone)

@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -26,4 +27,25 @@ func checkLock(h *record.ObjectHead, now time.Time, bypass bool) error {
 		return nil
 	}
 	return fault.Wrap(fault.Denied, ErrLocked, "version %s is retained until %s", h.Name(), h.Retention.Until.Format(time.RFC3339))
+}
+
+// ConfirmedTime returns the time by which versions expire. See Store.Confirm.
+func (s Store) ConfirmedTime(ctx context.Context) (time.Time, error) {
+	if s.Confirm == nil {
+		return s.Now(), nil
+	}
+	return s.Confirm(ctx)
+}
+
+// RetentionTime returns the time against which to check a retention. The time is confirmed only if
+// the outcome depends on it. Without a confirmation it is the zero time, so the retention holds.
+func (c *Change) RetentionTime(r record.Retention) time.Time {
+	if now := c.s.Now(); r.Mode == record.Unlocked || now.Before(r.Until) {
+		return now
+	}
+	now, err := c.s.ConfirmedTime(c.ctx)
+	if err != nil {
+		return time.Time{}
+	}
+	return now
 }

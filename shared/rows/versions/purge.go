@@ -22,6 +22,9 @@ func NewPurger(rows metaapi.Rows, now func() time.Time) *Purger {
 	return &Purger{versions: Store{Rows: rows, Now: now}}
 }
 
+// Purger returns a Purger that changes versions through s.
+func (s Store) Purger() *Purger { return &Purger{versions: s} }
+
 // Purge implements blockapi.Purger. Either row may be the one that needs the
 // blocks: a completion may come between the two looks, so the object, into which
 // a part goes, is looked at last.

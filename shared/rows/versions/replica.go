@@ -238,7 +238,7 @@ func (c *Change) Merge(n record.VersionName, theirs record.Attributes, w Warrant
 	if err != nil {
 		return false, err
 	}
-	both := merge(found.Attributes, theirs, w, c.s.Now())
+	both := merge(found.Attributes, theirs, w, c.RetentionTime(found.Retention))
 	if both == found.Attributes {
 		return false, nil
 	}

@@ -196,7 +196,7 @@ func (r *restorer) restore(saved *Saved) (Restored, error) {
 // replaceObject restores an object into a bucket without versioning.
 func (r *restorer) replaceObject(saved *Saved) (Restored, error) {
 	if h := r.Latest(); h != nil {
-		if !r.Overwrite || saved.Undecryptable || Locked(h, r.s.Now()) {
+		if !r.Overwrite || saved.Undecryptable || Locked(h, r.RetentionTime(h.Retention)) {
 			return Superseded, nil
 		}
 		if _, err := r.Remove(h.Name(), false); err != nil {
@@ -304,7 +304,7 @@ func (r *restorer) update(have record.ObjectHead, saved *Saved) (same bool, err 
 func (r *restorer) merged(have, saved record.Attributes) record.Attributes {
 	now, next := r.s.Now(), have
 	next.Replica = false // so that the backup wins only with a later timestamp
-	next = merge(next, saved, Warrant{}, now)
+	next = merge(next, saved, Warrant{}, r.RetentionTime(have.Retention))
 	next.Replica = have.Replica
 	if !r.Overwrite {
 		return next
@@ -325,7 +325,7 @@ func (r *restorer) merged(have, saved record.Attributes) record.Attributes {
 		next.Hold = record.Held
 		stamp(&next.Changed.Hold)
 	}
-	if tightens(saved.Retention, next.Retention, now) {
+	if tightens(saved.Retention, next.Retention, r.RetentionTime(next.Retention)) {
 		next.Retention = saved.Retention
 		stamp(&next.Changed.Retention)
 	}

@@ -16,6 +16,9 @@ import (
 type Store struct {
 	Rows metaapi.Rows
 	Now  func() time.Time
+	// Confirm returns a time that is known to have passed, even if Now is wrong. Retention ends by
+	// that time. If Confirm is nil, Now is trusted.
+	Confirm func(context.Context) (time.Time, error)
 	// Identities reports whether the cluster has reached the feature level feature.Identities. A nil
 	// function counts as false.
 	Identities func() bool

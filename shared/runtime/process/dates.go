@@ -2,9 +2,9 @@ package process
 
 import (
 	"fmt"
-	"os"
 	"time"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 )
 
@@ -26,11 +26,8 @@ func WarnOfDates(h *telemetry.Health, now func() time.Time, dirs ...string) {
 		if dir == "" {
 			continue
 		}
-		entries, _ := os.ReadDir(dir) // the code that uses the directory reports errors
-		for _, e := range entries {
-			if info, err := e.Info(); err == nil && info.ModTime().After(newest) {
-				newest, where = info.ModTime(), dir
-			}
+		if t := clockguard.NewestFile(dir); t.After(newest) {
+			newest, where = t, dir
 		}
 	}
 	h.Warn("dates", func() []string {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -80,6 +81,8 @@ type Process struct {
 	Telemetry *telemetry.Instance
 	// Now is the wall clock: see Clock.
 	Now func() time.Time
+	// Clock guards deletions against a wrong Now.
+	Clock *clockguard.Guard
 
 	metrics  *Metrics
 	id       Identity
@@ -110,6 +113,8 @@ type Identity struct {
 	Disks func() (nodeapi.Disk, []nodeapi.Directory)
 	// Now is the wall clock; nil means time.Now.
 	Now func() time.Time
+	// Clock is the guard of Now; may be nil.
+	Clock *clockguard.Guard
 	// Warnings are what needs care although requests succeed: those of the process's
 	// health, unless they are given. It does not wait.
 	Warnings func() []string
@@ -182,6 +187,7 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	}
 	metrics.Follow(m)
 	p.Conn, p.Mirror = conn, m
+	p.Clock = GuardClock(g, t, now, m, id.Node.Service, conn)
 	t.Health.Warn("control", m.Warnings)
 	if id.DataDir == "" {
 		return p, nil
@@ -271,7 +277,7 @@ func (p *Process) AwaitControl(ctx context.Context) error {
 // Announce makes the service visible and answer barriers, and marks the
 // process ready. Call it last.
 func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
-	id.Now = p.Now
+	id.Now, id.Clock = p.Now, p.Clock
 	if id.Warnings == nil {
 		id.Warnings = p.Telemetry.Health.Warnings
 	}
@@ -352,6 +358,7 @@ func (id Identity) status() (s nodeapi.Status) {
 	if s.Clock = time.Now(); id.Now != nil {
 		s.Clock = id.Now()
 	}
+	s.ClockJumped = id.Clock != nil && id.Clock.Jumped()
 	if id.DataDir != "" {
 		disk, err := Disk(id.DataDir)
 		if err != nil {

@@ -118,7 +118,7 @@ func (s *Service) Alter(ctx context.Context, at Location, to Alteration) (Info, 
 		}
 		head = *found
 		return c.Alter(head.Name(), func(a *record.Attributes) error {
-			err := to.apply(a, tags, s.now())
+			err := to.apply(a, tags, c.RetentionTime(a.Retention))
 			s.stampChanges(at, a, to)
 			head.Attributes = *a
 			return err

@@ -227,7 +227,7 @@ func (s *Service) sweep(ctx context.Context, bucket object.BucketID, prefix, aft
 			return after, false, err
 		}
 		after = e.Key
-		if s.cfg.Now().Sub(written) < age {
+		if s.cfg.Confirmed().Sub(written) < age {
 			continue
 		}
 		if n := len(owners); n == 0 || owners[n-1] != owner {

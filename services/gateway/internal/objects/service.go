@@ -110,6 +110,10 @@ type Config struct {
 	Limits func(object.BucketID) quota.Limits
 	// Now is the wall clock; time.Now.
 	Now func() time.Time
+	// Confirm is as in versions.Store.
+	Confirm func(context.Context) (time.Time, error)
+	// Confirmed is the time by which the rows of abandoned writes age; Now.
+	Confirmed func() time.Time
 }
 
 func orDefault[T comparable](v *T, standard T) {
@@ -133,6 +137,9 @@ func (c Config) withDefaults() Config {
 	orDefault(&c.SweepAge, 48*time.Hour)
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Confirmed == nil {
+		c.Confirmed = c.Now
 	}
 	return c
 }
@@ -188,9 +195,9 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		cfg:      cfg,
 		rows:     rows,
 		blocks:   blocks,
-		verifier: versions.NewVerifier(rows, cfg.Now),
+		verifier: versions.NewVerifier(rows, cfg.Confirmed),
 		uploads:  versions.Uploads{Rows: rows, Now: cfg.Now},
-		versions: versions.Store{Rows: rows, Now: cfg.Now, Identities: cfg.Identities, Gaps: cfg.Gaps, Pages: versions.NewPageCache()},
+		versions: versions.Store{Rows: rows, Now: cfg.Now, Confirm: cfg.Confirm, Identities: cfg.Identities, Gaps: cfg.Gaps, Pages: versions.NewPageCache()},
 		log:      log,
 		writes:   turnstile.New(),
 		hints:    make(chan hint, maxHints),

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/gateway/internal/content"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -86,6 +87,7 @@ var sentinels = []webapi.Sentinel{
 	{access.ErrNoSuchKey, invalidAccessKeyID},
 	{access.ErrNoSuchBucket, code("NoSuchBucket", http.StatusNotFound, "The specified bucket does not exist")},
 	{access.ErrBucketBusy, code("SlowDown", http.StatusServiceUnavailable, access.Busy)}, // which clients repeat
+	{clockguard.ErrBehind, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is far behind, so the object would expire or lose its retention early. Set the clock; see hangar health.")},
 
 	{setting.ErrMalformed, malformedXML},
 	{setting.ErrArgument, invalidArgument},

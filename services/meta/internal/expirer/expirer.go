@@ -147,7 +147,11 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 	if err != nil {
 		return at, false, err
 	}
-	began, today := time.Now(), int(e.Versions.Now().Unix()/(24*60*60))
+	now, err := e.Versions.ConfirmedTime(ctx)
+	if err != nil {
+		return at, false, err
+	}
+	began, today := time.Now(), int(now.Unix()/(24*60*60))
 	due := make([]action, 0, maxParallel)
 	for i := range rows {
 		row := &rows[i]
@@ -165,7 +169,7 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 		if len(set) == 0 || set[today%len(set)] != e.Self {
 			continue
 		}
-		act, err := e.plan(b, row)
+		act, err := e.plan(b, row, now)
 		if err != nil {
 			return at, false, err
 		}
@@ -224,7 +228,7 @@ func (e *Expirer) runActions(ctx context.Context, all []action) (again table.Cur
 
 // plan evaluates the lifecycle rules for an object, and returns a function that deletes the
 // object's expired versions. It returns nil if no version can have expired.
-func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow) (act func(context.Context) (more bool, err error), err error) {
+func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow, now time.Time) (act func(context.Context) (more bool, err error), err error) {
 	past, _, err := metaapi.ParsePast(row.Head)
 	if err != nil {
 		return nil, err
@@ -239,7 +243,7 @@ func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow) (act func(context.
 	}
 	var due []record.VersionName
 	mark := false
-	switch latest, now := describe(b, row.Key.Key, &head), e.Versions.Now(); {
+	switch latest := describe(b, row.Key.Key, &head); {
 	case head.Marker && others == 0 && expiry.Marker(b.Lifecycle, latest).Passed(now):
 		due = append(due, head.Name())
 	case head.Marker || !expiry.Current(b.Lifecycle, latest).Passed(now):
@@ -258,7 +262,7 @@ func (e *Expirer) plan(b *catalog.Bucket, row *table.LiveRow) (act func(context.
 			if len(b.Notifications) > 0 {
 				most = maxNotifiedVersions
 			}
-			past, err := e.noncurrent(ctx, b, row.Key, most)
+			past, err := e.noncurrent(ctx, b, row.Key, most, now)
 			if err != nil {
 				return false, err
 			}
@@ -311,8 +315,8 @@ func describe(b *catalog.Bucket, key string, h *record.ObjectHead) *expiry.Versi
 
 // noncurrent lists an object's noncurrent versions that are due to expire, up to the given maximum
 // number.
-func (e *Expirer) noncurrent(ctx context.Context, b *catalog.Bucket, row metaapi.RowKey, most int) (due []record.VersionName, err error) {
-	at, now := versions.Location{Bucket: row.Bucket, Key: row.Key}, e.Versions.Now()
+func (e *Expirer) noncurrent(ctx context.Context, b *catalog.Bucket, row metaapi.RowKey, most int, now time.Time) (due []record.VersionName, err error) {
+	at := versions.Location{Bucket: row.Bucket, Key: row.Key}
 	var after *record.VersionName
 	var since time.Time // when the next newer version appeared
 	for n, more := -1, true; more && len(due) < most; {

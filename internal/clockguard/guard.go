@@ -1,0 +1,200 @@
+// Package clockguard keeps a wrong wall clock from deleting data. It detects jumps of the local
+// clock, and finds the time that a majority of the storage nodes confirms. Lifecycle rules and the
+// end of Object Lock retention use only that time. See docs/operations/clocks.md.
+package clockguard
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+const (
+	day = 24 * time.Hour
+	// maxStep is the largest change of the clock that is accepted without confirmation. It covers a
+	// wrong time zone and a machine that was suspended over a weekend.
+	maxStep = 3 * day
+	// maxDowntime is how far the clock may move forwards across a restart.
+	maxDowntime = 90 * day
+	// bootPeriod is how long maxDowntime still applies after a restart. A machine without a battery
+	// clock starts at the time of its shutdown, and NTP corrects that later.
+	bootPeriod = time.Hour
+	// maxSkew is the largest difference between two clocks that agree, as for S3 signatures.
+	maxSkew = 15 * time.Minute
+	// precision is the difference between two times that is attributed to measurement.
+	precision = 2 * time.Second
+)
+
+// earliest precedes this release, so a clock that shows an earlier time is wrong.
+var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+var (
+	// ErrPaused means that no time is confirmed because clocks have jumped. Retrying does not help
+	// until an operator or NTP intervenes.
+	ErrPaused = errors.New("expiry is paused because a clock has jumped; see hangar health")
+	// ErrBehind means that the clock is too far behind to start a lifetime or a retention period.
+	ErrBehind = errors.New("the server's clock is far behind")
+)
+
+// Options configure a Guard.
+type Options struct {
+	// Wall is the clock to be checked.
+	Wall func() time.Time
+	// Voters returns the ring of the nodes that confirm the time, or nil if there is no layout yet.
+	Voters func() *layout.Ring
+	// Self is this process's node, which need not be a voter.
+	Self object.NodeID
+	Poll PollFunc
+	Log  *slog.Logger
+}
+
+// Guard checks the wall clock of one process. It is safe for concurrent use.
+type Guard struct {
+	opts   Options
+	polls  singleflight.Group
+	saving sync.Mutex // serializes writes of the state file
+
+	mu sync.Mutex // guards the fields below
+	// trusted is the last plausible reading of the wall clock, and jump is the clock's distance from
+	// it. A jump of 0 means that the clock is plausible.
+	trusted anchor
+	jump    time.Duration
+	// downtime is the unused part of maxDowntime. It lapses one bootPeriod after steadySince.
+	downtime    time.Duration
+	steadySince time.Time
+	// majority is the last confirmed time, or zero, and epoch identifies the ring that confirmed it.
+	majority anchor
+	epoch    uint64
+	file     string // empty if the state is not stored
+}
+
+// anchor is a time that advances with the monotonic clock, which nobody can set.
+type anchor struct{ wall, taken time.Time }
+
+func anchorAt(t time.Time) anchor { return anchor{t.Round(0), time.Now()} }
+
+func (a anchor) now() time.Time {
+	if a.taken.IsZero() {
+		return time.Time{}
+	}
+	return a.wall.Add(time.Since(a.taken))
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// New returns a Guard that knows nothing of earlier runs. See Restore.
+func New(o Options) *Guard {
+	return &Guard{opts: o, trusted: anchorAt(later(o.Wall(), earliest))}
+}
+
+// observation is the state of the clock at one moment.
+type observation struct {
+	wall time.Time
+	jump time.Duration
+	// majority is zero if no time is confirmed, and age is the age of the confirmation.
+	majority time.Time
+	age      time.Duration
+}
+
+// observe reads the wall clock and checks it for a jump.
+func (g *Guard) observe() observation {
+	ring := g.opts.Voters()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	wall := g.opts.Wall()
+	step := wall.Sub(g.trusted.now())
+	if (step-g.jump).Abs() > precision || ring == nil || ring.Epoch != g.epoch {
+		g.majority = anchor{} // the vote may have a different outcome now
+	}
+	if g.jump < 0 {
+		g.steadySince = time.Now() // NTP has yet to set the clock
+	} else if g.jump == 0 && time.Since(g.steadySince) > bootPeriod {
+		g.downtime = 0
+	}
+	if g.jump = step; -maxStep <= step && step <= max(maxStep, g.downtime) {
+		g.trusted, g.jump, g.downtime = anchorAt(wall), 0, g.downtime-step
+	}
+	return observation{wall, g.jump, g.majority.now(), time.Since(g.majority.taken)}
+}
+
+// now is the wall clock, unless that is known to be behind.
+func (o observation) now() time.Time {
+	switch {
+	case o.majority.IsZero() && o.jump < 0:
+		return o.wall.Round(0).Add(-o.jump)
+	case o.majority.After(o.wall.Add(maxSkew)):
+		return o.majority
+	}
+	return o.wall
+}
+
+// Now returns the time with which new data is dated: the wall clock, or the latest time known to
+// have passed if the wall clock is behind. Data therefore does not age when the clock is corrected.
+func (g *Guard) Now() time.Time { return g.observe().now() }
+
+// Jumped reports whether the wall clock has made a jump that nobody has confirmed.
+func (g *Guard) Jumped() bool { return g.observe().jump != 0 }
+
+// CheckNotBehind returns ErrBehind if the clock has lost the date. Now is then too early by the
+// unknown downtime, and the retention dates of clients that share the clock are in the past.
+func (g *Guard) CheckNotBehind() error {
+	if o := g.observe(); o.now().Sub(o.wall) > maxDowntime {
+		return fault.Wrap(fault.Unavailable, ErrBehind, "it shows %s", o.wall.UTC().Format(time.DateOnly))
+	}
+	return nil
+}
+
+// Accept ends a pause if the wall clock shows the given date in some time zone. The operator has to
+// state the date, so that resuming cannot approve a wrong clock by accident. Errors: Invalid.
+func (g *Guard) Accept(date string) error {
+	stated, err := time.Parse(time.DateOnly, date)
+	if err != nil {
+		return fault.New(fault.Invalid, "%q is not a date: give today's date as YYYY-MM-DD", date)
+	}
+	wall := g.opts.Wall()
+	if wall.Before(stated.Add(-14*time.Hour)) || wall.After(stated.Add(day+12*time.Hour)) {
+		return fault.New(fault.Invalid, "this machine's clock does not show %s: if that is today's date, set the clock", date)
+	}
+	g.mu.Lock()
+	g.trusted, g.jump, g.downtime, g.majority = anchorAt(wall), 0, 0, anchor{}
+	g.mu.Unlock()
+	g.Save()
+	return nil
+}
+
+// Warnings describes an unconfirmed jump and the next step, for the process's health.
+func (g *Guard) Warnings() []string {
+	o := g.observe()
+	if o.jump == 0 {
+		return nil
+	}
+	direction, effect := "forwards", "lifecycle expiry and the end of retention are paused"
+	if o.jump < 0 {
+		direction = "backwards"
+	}
+	if !o.majority.IsZero() {
+		effect = "expiry follows the clocks of the other machines"
+	}
+	if g.CheckNotBehind() != nil {
+		effect += ", and buckets with lifecycle rules or Object Lock refuse uploads here"
+	}
+	resume := "type today's date: hangar worker set confirm-date YYYY-MM-DD"
+	if g.stateFile() == "" {
+		resume = "restart this process"
+	}
+	return []string{fmt.Sprintf("the clock has jumped %s by %d days, so %s. Set the clock; if it is right, %s",
+		direction, o.jump.Abs().Round(day)/day, effect, resume)}
+}

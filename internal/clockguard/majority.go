@@ -1,0 +1,146 @@
+package clockguard
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+const (
+	// pollInterval is how long Confirm reuses a confirmation, and how often Run checks the clock.
+	pollInterval = time.Minute
+	// saveInterval bounds the age of the state file if the daily expiry run, which saves it, is off.
+	saveInterval = 7 * day
+)
+
+// PollFunc asks the other nodes for their clocks. It passes each answer to receive, one at a time,
+// until receive returns true or a timeout of its own expires.
+type PollFunc func(ctx context.Context, receive func(node object.NodeID, clock time.Time, jumped bool) (done bool)) error
+
+// vote is the clock of one node.
+type vote struct {
+	clock  anchor
+	jumped bool
+}
+
+// tally returns the latest time that the clocks of a majority of the voters have reached. A clock
+// that has jumped counts only if it agrees with one that has not, because nodes that share a host
+// or a time server jump together.
+func tally(votes map[object.NodeID]vote, voters int) (time.Time, error) {
+	var times []time.Time
+	for _, v := range votes {
+		for _, other := range votes {
+			if !other.jumped && other.clock.now().Sub(v.clock.now()).Abs() <= maxSkew {
+				times = append(times, v.clock.now())
+				break
+			}
+		}
+	}
+	quorum := voters/2 + 1
+	switch {
+	case len(votes) < quorum:
+		return time.Time{}, fault.New(fault.Unavailable, "cannot confirm the time: %d of %d nodes answer", len(votes), voters)
+	case len(times) < quorum:
+		return time.Time{}, ErrPaused
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return times[len(times)-quorum], nil
+}
+
+// poll holds a vote and stores its outcome. If too few nodes answer, the last outcome stays valid.
+func (g *Guard) poll(ctx context.Context) error {
+	ring := g.opts.Voters()
+	if ring == nil {
+		return fault.New(fault.Unavailable, "cannot confirm the time: there is no layout yet")
+	}
+	before := g.observe()
+	own, votes := anchorAt(before.wall), map[object.NodeID]vote{}
+	receive := func(node object.NodeID, clock time.Time, jumped bool) bool {
+		if slices.Contains(ring.Nodes, node) && !clock.IsZero() {
+			votes[node] = vote{anchorAt(clock), jumped}
+		}
+		agreeing := 0
+		for _, v := range votes {
+			if !v.jumped && v.clock.now().Sub(own.now()).Abs() <= precision {
+				agreeing++
+			}
+		}
+		return len(votes) == len(ring.Nodes) || agreeing > len(ring.Nodes)/2
+	}
+	if !receive(g.opts.Self, before.wall, before.jump != 0) {
+		if err := g.opts.Poll(ctx, receive); err != nil {
+			return err
+		}
+	}
+	t, err := tally(votes, len(ring.Nodes))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if errors.Is(err, ErrPaused) {
+		g.majority = anchor{}
+	}
+	if err != nil {
+		return err
+	}
+	g.majority, g.epoch = anchorAt(t), ring.Epoch
+	if g.jump != 0 && t.Sub(own.now()).Abs() <= maxSkew {
+		g.trusted, g.jump = own, 0 // the jump has corrected the clock
+	}
+	return nil
+}
+
+// Confirmed returns a time that has passed according to the last vote, or the zero time if there is
+// none. It does not block, and suits deletions that are tried again later.
+func (g *Guard) Confirmed() time.Time {
+	o := g.observe()
+	if now := o.now(); now.Before(o.majority.Add(precision)) {
+		return now
+	}
+	return o.majority
+}
+
+// Confirm is like Confirmed, but first holds a vote unless there was a recent one. Errors:
+// ErrPaused; Unavailable if too few nodes answer.
+func (g *Guard) Confirm(ctx context.Context) (now time.Time, err error) {
+	if o := g.observe(); o.majority.IsZero() || o.age > pollInterval || o.disagrees() && o.age > precision {
+		_, err, _ = g.polls.Do("", func() (any, error) { return nil, g.poll(context.WithoutCancel(ctx)) })
+	}
+	if now = g.Confirmed(); !now.IsZero() {
+		return now, nil
+	}
+	if err == nil {
+		err = fault.New(fault.Unavailable, "cannot confirm the time: the clock or the layout has just changed")
+	}
+	return now, err
+}
+
+// disagrees reports whether the wall clock lacks the confirmation of a majority.
+func (o observation) disagrees() bool { return o.majority.Sub(o.wall).Abs() > maxSkew }
+
+// Run keeps the confirmation and the state file current until ctx ends. It sends no messages while
+// the clock is steady and confirmed.
+func (g *Guard) Run(ctx context.Context) error {
+	jumped, saved := false, time.Now()
+	for attempts := 0; ctx.Err() == nil; {
+		wait := pollInterval
+		if g.observe().disagrees() {
+			if err := g.poll(ctx); err != nil {
+				g.opts.Log.DebugContext(ctx, "the time is not confirmed", "error", err)
+			}
+			wait = patience.BackoffDelay(time.Second, pollInterval, attempts)
+			attempts++
+		} else {
+			attempts = 0
+		}
+		if now := g.Jumped(); now != jumped || time.Since(saved) > saveInterval {
+			jumped, saved = now, time.Now()
+			g.Save()
+		}
+		patience.Doze(ctx, wait, nil)
+	}
+	return nil
+}
