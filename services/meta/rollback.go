@@ -45,7 +45,7 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 	}
 	aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
 	if err == nil {
-		log.WarnContext(ctx, "this node begins anew, and the others fill it: what it had may be removed once the cluster is healthy", "kept", aside)
+		log.WarnContext(ctx, "this node begins anew, and the others fill it: keep its former rows until the layout change has finished and hangar health reports no problem", "kept", aside)
 	}
 	return err
 }

@@ -1,6 +1,10 @@
 package machines
 
-import "errors"
+import (
+	"errors"
+
+	"hangar.example/hangar.git/shared/domain/object"
+)
 
 // HostNames returns the names of the hosts of the control state, according to a data directory.
 func HostNames(dir string) []string {
@@ -9,6 +13,21 @@ func HostNames(dir string) []string {
 		return nil
 	}
 	return s.hostNames()
+}
+
+// OtherHostNodes returns the storage nodes of the machines that TakeOver would lock out.
+func OtherHostNodes(dir string) (nodes []object.NodeID, err error) {
+	s, err := readState(dir)
+	if s == nil || err != nil {
+		return nil, err
+	}
+	self, _, err := tlsConfig(s.Key)
+	for _, id := range s.Control.Hosts {
+		if m := s.find(id); m != nil && id != self {
+			nodes = append(nodes, m.NodeIDs()...)
+		}
+	}
+	return nodes, err
 }
 
 // TakeOver makes a stopped machine the only host of the control state, and marks the previous hosts
