@@ -1,0 +1,40 @@
+package nodeapi
+
+import (
+	"context"
+
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc"
+)
+
+const opLostBlocks = "lost-blocks"
+
+// LostReference is an object version or a multipart upload that needs a block which no replica can
+// read.
+type LostReference struct {
+	Bucket object.BucketID `json:"bucket"`
+	Key    string          `json:"key"`
+	// Content is the content id of the version, or the upload id.
+	Content object.VersionID `json:"content"`
+	Block   object.Hash      `json:"block"`
+}
+
+// LostPage is one page of a block node's lost references, in the order of block hashes. A version
+// with several lost blocks can appear on several pages, and a page can be empty.
+type LostPage struct {
+	References []LostReference `json:"references"`
+	// Next is the cursor of the next page, or empty after the last page.
+	Next []byte `json:"next,omitempty"`
+}
+
+// ServeLostBlocks answers Remote.LostBlocks.
+func ServeLostBlocks(srv rpc.Server, service string, self object.NodeID, page func(ctx context.Context, cursor []byte) (LostPage, error)) (stop func(), err error) {
+	return serve(srv, service, self, offer{opLostBlocks, handler(page)})
+}
+
+// LostBlocks returns the page at the cursor, which is empty for the first page. Errors: Invalid;
+// Unavailable if a replica cannot be asked, or the node runs an earlier version.
+func (r Remote) LostBlocks(ctx context.Context, cursor []byte) (page LostPage, err error) {
+	err = r.ask(ctx, opLostBlocks, cursor, &page)
+	return page, err
+}
