@@ -56,6 +56,11 @@ type BucketInfo struct {
 	Settings setting.Settings `json:"settings"`
 }
 
+// TotalBytes is the size of the bucket's objects, old versions, incomplete uploads and K2V items.
+func (b *BucketInfo) TotalBytes() int64 {
+	return b.Bytes + b.NoncurrentBytes + b.UnfinishedMultipartUploadBytes + b.K2VBytes
+}
+
 // CORSRule lets web pages of other origins use a bucket. As in Garage, the JSON names are the
 // element names of S3's XML document.
 type CORSRule struct {

@@ -71,6 +71,17 @@ func (w Window) align(t time.Time) time.Time {
 	return w.nearest(t).Add(time.Duration(t.Unix()) * time.Second % windowLength)
 }
 
+// Next returns the start of the first window after t, or a day after t for the zero Window.
+func (w Window) Next(t time.Time) time.Time {
+	if !w.set {
+		return t.Add(day)
+	}
+	if begin := w.nearest(t); begin.After(t) {
+		return begin
+	}
+	return w.nearest(t.Add(day * 3 / 4))
+}
+
 // Due reports whether a periodic job should start now, given the time since its last start and its
 // interval. Daily and less frequent jobs start in the maintenance window, or one day late if the
 // machine is off during the window.

@@ -8,6 +8,7 @@ import { notifications } from './events.js';
 import { browse, bucketPage, mayReadFiles } from './list.js';
 import { settings, documents, setting, open } from './settings.js';
 import { create as createKey, newKey, secret, label, rights } from './keys.js';
+import { rewind } from './rewind.js';
 import { shell } from './text.js';
 
 export default async function buckets(place, parts, me) {
@@ -69,6 +70,7 @@ async function listed(name, pageSize) {
   };
   const of = (words) => (b) => infos.has(b.id) ? words(infos.get(b.id)) : '…';
   const number = (pick) => (b) => infos.has(b.id) ? pick(infos.get(b.id)) : 0;
+  const total = (i) => i.bytes + i.noncurrentBytes + i.unfinishedMultipartUploadBytes + i.k2vBytes;
   const quota = (i) => {
     const s = setting('maxBytes');
     const words = s.words(i.settings.maxBytes);
@@ -76,7 +78,7 @@ async function listed(name, pageSize) {
   };
   const columns = [{ title: 'Name', class: 'name', cell: (b) => el('a', { href: bucketPage(b.id) }, nameOf(b)), by: nameOf },
     ...told ? [{ title: 'Objects', class: 'number optional', cell: of((i) => count(i.objects)), by: number((i) => i.objects), learns: true },
-      { title: 'Size', class: 'number', cell: of((i) => bytes(i.bytes)), by: number((i) => i.bytes), learns: true },
+      { title: 'Size', class: 'number', cell: of((i) => [bytes(total(i)), i.noncurrentBytes > 0 && el('div', { class: 'dim small' }, `${bytes(i.noncurrentBytes)} in old versions`)]), by: number(total), learns: true },
       { title: 'Quota', class: 'number optional', cell: of(quota) },
       { title: 'Access', class: 'optional', cell: of(access) }] : [],
     { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created },
@@ -158,7 +160,8 @@ async function one(place, id, me) {
   const again = () => one(place, id, me);
   const encryption = await bucketEncryption(b, nameOf(b), again);
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
-    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files')),
+    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
+      may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', again) }, 'Rewind')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
     grants(b, id, again), configured(b, again), encryption, notifications(b, again), replication(id), called(b, id, me, again));
@@ -184,7 +187,7 @@ function edit(b, s, again) {
   if (s.simple && !s.simple(now)) return write(b, [s.name, s.title], again);
   return form(`${s.title} of ${nameOf(b)}`, s.fields(now), s.action?.(now) || (s.sure ? 'Next' : 'Save'), async (v) => {
     const then = s.parse(v, now, nameOf(b));
-    if (s.sure && !await change(s.title, s.words(now), s.words(then), s.sure(then))) return false;
+    if (s.sure && !await change(s.title, s.words(now, b.settings), s.words(then), s.sure(then))) return false;
     return save(b, s.title, { ...s.with, [s.name]: then }, again);
   }, s.warning && el('p', { class: 'warn' }, s.warning));
 }
@@ -192,7 +195,7 @@ function edit(b, s, again) {
 // configured are the settings of a bucket.
 function configured(b, again) {
   const mayChange = may('UpdateBucket');
-  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name]), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s, again) }, 'Change')])),
+  return el('section', { class: 'card' }, el('h2', {}, 'Settings'), table([['Setting'], ['Value', 'name'], ['']], settings.map((s) => [s.title, s.words(b.settings[s.name], b.settings), mayChange && el('button', { class: 'plain', 'aria-label': 'Change ' + s.title, onclick: () => edit(b, s, again) }, 'Change')])),
     mayChange && el('details', {}, el('summary', { class: 'dim small' }, 'Edit as JSON'), el('div', { class: 'row' }, documents.map((d) => el('button', { onclick: () => write(b, d, again) }, d[1])))));
 }
 

@@ -1,11 +1,12 @@
 // The file browser of a bucket: folders, uploads, and actions on several files.
 import { el, fill, get, s3, xml, textOf, bytes, count, plural, ago, form, confirm, attempt } from './lib.js';
-import { go, link } from './app.js';
+import { go, link, may } from './app.js';
 import { icon } from './chart.js';
 import { upload, dropped } from './upload.js';
 import { mayWriteFiles } from './list.js';
 import { pack } from './zip.js';
 import { deleted } from './versions.js';
+import { rewind } from './rewind.js';
 import { look, locks, kindOf, actions } from './look.js';
 
 const pageSize = 200;
@@ -118,7 +119,7 @@ export default async function objects(place, id, prefix, me) {
   el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), writes && el('button', { onclick: async () => {
     const v = await form('New folder', [['name', 'Name', { required: true }, 'A folder exists as long as it holds a file.']], 'Open');
     if (v) go('buckets', id, 'files', prefix + v.name.replace(/\/+$/, '') + '/');
-  } }, 'New folder'), el('button', { onclick: () => deleted(bucket, prefix, again) }, 'Deleted files'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
+  } }, 'New folder'), el('button', { onclick: () => deleted(bucket, prefix, again) }, 'Deleted files'), me.kind !== 'key' && may('RewindBucket') && el('button', { onclick: () => rewind(id, bucket, prefix, again) }, 'Rewind'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
   await load();
   end.observe(more);
   return () => { end.disconnect(); document.removeEventListener('dragover', over); document.removeEventListener('dragleave', out); document.removeEventListener('drop', drop); };

@@ -52,6 +52,15 @@ function expires(rules) {
   return rules?.length ? 'deletes ' + (rules.filter((r) => r.enabled).flatMap(of).join('; ') || 'nothing') : 'none';
 }
 
+// The history of a bucket is versioning and one lifecycle rule, as in package setting.
+const isHistory = (rule) => rule.id === 'hangar-history';
+
+function history(rules, all) {
+  if (all && all.versioning !== 'Enabled') return 'none';
+  const limits = (rules || []).filter((r) => r.enabled && r.noncurrentDays).map((r) => r.noncurrentDays);
+  return limits.length ? 'at least ' + days(Math.min(...limits)) : 'forever';
+}
+
 // Each: name of the setting, title, words for a value, and fields that ask for another, with
 // what they make of it. simple says whether the fields can hold a value; sure, for a change
 // with consequences, what they are; with is what else has to be set. A warning stands above the
@@ -85,6 +94,9 @@ export const settings = [
     fields: (v) => [folderField('prefix', v?.[0]?.prefix || '', 'logs/', folderName), ['expire', 'Delete objects after days', { type: 'number', min: 1, value: v?.[0]?.expireAfterDays || '' }, 'Empty: never.'],
       ['old', 'Delete old versions after days', { type: 'number', min: 1, value: v?.[0]?.noncurrentDays || '' }, 'Counted from the day a version was replaced. Empty: never.'], ['uploads', 'Abort incomplete multipart uploads after days', { type: 'number', min: 1, value: v?.[0]?.abortUploadsAfterDays || '' }, 'Empty: never.']],
     parse: (f, v) => f.expire || f.old || f.uploads ? [{ id: 'console', enabled: true, ...v?.[0], ...f.prefix !== (v?.[0]?.prefix || '') && { form: undefined }, prefix: f.prefix || undefined, expireAfterDays: number(f.expire), noncurrentDays: number(f.old), abortUploadsAfterDays: Number(f.uploads || 0) }] : null },
+  { name: 'lifecycle', title: 'History', words: history, with: { versioning: 'Enabled' }, sure: () => 'Versioning is switched on. Versions that are older than the history are deleted within a day.',
+    fields: (v) => [['days', 'Days for which overwritten and deleted files are kept', { type: 'number', min: 1, placeholder: '30', value: v?.find(isHistory)?.noncurrentDays || '' }, 'The bucket can be rewound that far. Empty: forever.']],
+    parse: (f, v) => (v || []).filter((r) => !isHistory(r)).concat(f.days ? { id: 'hangar-history', enabled: true, noncurrentDays: Number(f.days), expireMarkers: true, abortUploadsAfterDays: 0 } : []) },
   { name: 'staleReads', title: 'Stale reads', words: (v) => v ? 'on' : 'off', sure: (v) => v && 'A partitioned zone then serves its local replicas, which may be stale, and keys that were revoked meanwhile still work there.',
     fields: (v) => [['on', 'Serve reads in a partitioned zone', { type: 'checkbox', checked: Boolean(v) }, 'Writing waits for the connection.']], parse: (f) => f.on ? true : null },
   { name: 'tags', title: 'Tags', words: bucketTags, fields: (v) => [['tags', 'One tag per line, such as team=maps', { rows: 4, text: tagLines(v).join('\n'), spellcheck: 'false' }]],

@@ -1,8 +1,12 @@
 // Old versions and deleted files of a versioned bucket, and how to restore them.
-import { el, fill, s3, s3URL, xml, textOf, bytes, plural, ago, dialog, attempt, named } from './lib.js';
+import { el, fill, s3, s3URL, xml, textOf, bytes, plural, note, dialog, attempt, named } from './lib.js';
 import { me } from './app.js';
 
 const pageSize = 500;
+const parallelRestores = 4;
+
+// dateTime is exact to the second, so that a time for a rewind can be chosen from it.
+export const dateTime = (time) => new Date(time).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' });
 
 // list calls each with what S3 says of every version under a prefix, page by page; it
 // stops when each returns false.
@@ -15,7 +19,7 @@ async function list(bucket, prefix, each) {
       if (v.localName !== 'Version' && v.localName !== 'DeleteMarker') continue;
       const found = { key: decode(textOf(v, 'Key')), id: textOf(v, 'VersionId'), marker: v.localName === 'DeleteMarker',
         latest: textOf(v, 'IsLatest') === 'true', size: Number(textOf(v, 'Size')), modified: textOf(v, 'LastModified') };
-      if (each(found) === false) return;
+      if (await each(found) === false) return;
     }
     if (textOf(doc, 'IsTruncated') !== 'true') return;
     query['key-marker'] = decode(textOf(doc, 'NextKeyMarker'));
@@ -35,54 +39,78 @@ export async function history(bucket, key, again) {
   });
   if (!ok) return;
   const back = async (v, close) => {
-    const done = await attempt(() => s3({ method: 'PUT', bucket, key, query: { 'x-amz-copy-source': `${path(bucket, key)}?versionId=${v.id}` } }), ['The version of ', named(key), ` from ${ago(v.modified)} is restored.`]);
+    const done = await attempt(() => s3({ method: 'PUT', bucket, key, query: { 'x-amz-copy-source': `${path(bucket, key)}?versionId=${v.id}` } }), ['The version of ', named(key), ` from ${dateTime(v.modified)} is restored.`]);
     if (done) { close(); again(); }
   };
-  const row = (v, close) => el('tr', {}, el('td', {}, ago(v.modified)), el('td', { class: 'number' }, v.marker ? 'deleted' : bytes(v.size)),
+  const row = (v, close) => el('tr', {}, el('td', {}, dateTime(v.modified)), el('td', { class: 'number' }, v.marker ? 'deleted' : bytes(v.size)),
     el('td', {}, !v.marker && el('a', { href: s3URL({ bucket, key, query: { versionId: v.id } }, { token: me.urlToken }), download: true }, 'Download')),
     el('td', {}, v.latest ? 'current' : !v.marker && el('button', { class: 'plain', onclick: () => back(v, close) }, 'Restore')));
   await dialog('Versions', (close) => [
     el('div', { class: 'wide' }, el('table', {}, el('tbody', {}, all.map((v) => row(v, close))))),
-    el('p', { class: 'dim' }, all.length < 2 && 'The file has no older version. Buckets keep old versions once Versioning is on.'),
+    el('p', { class: 'dim' }, all.length < 2 && 'The file has no older version. Buckets keep old versions once Versioning is on.', all.length === pageSize && `The newest ${pageSize} versions are shown.`),
     el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 }
 
-// deleted shows what was deleted under a prefix and can be brought back: a file returns when
-// every delete marker above its newest content is removed.
+// listDeleted calls each with the deleted files under a prefix, and the ids of the delete markers
+// above their newest content, until each returns false.
+function listDeleted(bucket, prefix, each) {
+  let file = null;
+  return list(bucket, prefix, (v) => {
+    if (v.latest) file = v.marker ? { ...v, markers: [] } : null;
+    if (file?.key !== v.key) return true;
+    if (v.marker) return file.markers.push(v.id);
+    const found = file;
+    file = null;
+    return each(found);
+  });
+}
+
+// undelete removes the newest marker last, so that an interrupted restore leaves the file deleted.
+async function undelete(bucket, file) {
+  for (const versionId of file.markers.toReversed()) await s3({ method: 'DELETE', bucket, key: file.key, query: { versionId } });
+}
+
+// undeleteAll restores every deleted file under a prefix, and returns their number. Closing the
+// dialog that shows the status stops it.
+async function undeleteAll(bucket, prefix, status) {
+  const batch = [];
+  let restored = 0;
+  const flush = async () => {
+    if (!status.isConnected) throw new Error('the dialog was closed.');
+    restored += (await Promise.all(batch.splice(0).map((file) => undelete(bucket, file)))).length;
+    fill(status, `Restoring: ${plural(restored, 'file')}.`);
+  };
+  await listDeleted(bucket, prefix, (file) => batch.push(file) < parallelRestores || flush());
+  await flush();
+  return restored;
+}
+
+// deleted shows the deleted files under a prefix that can be restored.
 export async function deleted(bucket, prefix, again) {
   const gone = [];
-  let file = null; // deleted, and its content is still to come
-  const ok = await attempt(async () => {
-    await list(bucket, prefix, (v) => {
-      if (v.latest) file = v.marker ? { ...v, markers: [] } : null;
-      if (file?.key === v.key && v.marker) file.markers.push(v.id);
-      else if (file?.key === v.key) { gone.push(file); file = null; }
-      return gone.length < pageSize;
-    });
-    return true;
-  });
-  if (!ok) return;
-  const back = async (some, row) => {
-    const done = await attempt(async () => {
-      // The newest marker last: until then the file is deleted as it was.
-      const asks = some.flatMap((v) => [...v.markers].reverse().map((versionId) => ({ method: 'DELETE', bucket, key: v.key, query: { versionId } })));
-      for (const ask of asks) await s3(ask).catch((e) => { throw new Error('Not all files were restored: ' + e.message); });
-      return true;
-    }, some.length > 1 ? `${plural(some.length, 'file')} restored.` : [named(some[0].key), ' restored.']);
+  if (!await attempt(() => listDeleted(bucket, prefix, (file) => gone.push(file) < pageSize).then(() => true))) return;
+  const status = el('p', { class: 'dim', role: 'status' });
+  const restoreAll = async (button, close) => {
+    button.disabled = true;
+    await undeleteAll(bucket, prefix, status).then((n) => note(`${plural(n, 'file')} restored.`), (e) => note('Not all files were restored: ' + e.message, true));
+    close();
+    again();
+  };
+  const back = async (file, row) => {
+    const done = await attempt(() => undelete(bucket, file).then(() => true), [named(file.key), ' restored.']);
     if (done) {
       const list = row?.closest('dialog');
       row?.remove();
       list?.querySelector('button').focus(); // the next file, or the way out
       again();
     }
-    return done;
   };
   await dialog('Deleted files', (close) => [
     el('div', { class: 'wide' }, el('table', {}, el('tbody', {}, gone.map((v) => {
       const row = el('tr', {});
-      return fill(row, el('td', { class: 'name' }, v.key.slice(prefix.length)), el('td', {}, ago(v.modified)),
-        el('td', {}, el('button', { class: 'plain', onclick: () => back([v], row) }, 'Restore')));
+      return fill(row, el('td', { class: 'name' }, v.key.slice(prefix.length)), el('td', {}, dateTime(v.modified)),
+        el('td', {}, el('button', { class: 'plain', onclick: () => back(v, row) }, 'Restore')));
     })))),
-    el('p', { class: 'dim' }, gone.length === 0 ? 'No deleted file can be restored here. Buckets keep deleted files once Versioning is on.' : gone.length === pageSize ? `The first ${pageSize} deleted files are shown.` : ''),
-    el('div', { class: 'row' }, gone.length > 1 && el('button', { onclick: async () => { if (await back(gone)) close(); } }, 'Restore all'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
+    fill(status, gone.length === 0 ? 'No deleted file can be restored here. Buckets keep deleted files once Versioning is on.' : gone.length === pageSize ? `The first ${pageSize} deleted files are shown. Restore all also restores the others.` : ''),
+    el('div', { class: 'row' }, gone.length > 1 && el('button', { onclick: (e) => restoreAll(e.target, close) }, 'Restore all'), el('button', { class: 'first', onclick: () => close() }, 'Done'))]);
 }

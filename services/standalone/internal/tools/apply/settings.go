@@ -26,7 +26,7 @@ func (b *bucketPlan) planSettings() error {
 	values, result := map[string]any{}, b.stored.Info.Settings
 	for _, kind := range setting.Kinds() {
 		name, value := kind.About().Name, kind.Value(&want)
-		declared := b.file.Has(b.path.With(name))
+		declared := b.file.Has(b.path.With(name)) || name == "lifecycle" && b.want.History != ""
 		if name == applyfile.ReplicationSetting || name == "logging" && skipLogging || !declared && slices.Contains(permanentSettings, name) {
 			b.live[name] = true
 			continue
@@ -57,6 +57,12 @@ func (b *bucketPlan) updateSettings(values map[string]any) func(context.Context)
 // referenced keys and buckets. It returns errSkipped if logging refers to a missing one.
 func (b *bucketPlan) boundSettings() (s setting.Settings, err error) {
 	s = b.want.Settings
+	if b.want.History != "" {
+		if !b.file.Has(b.path.With("lifecycle")) {
+			s.Lifecycle = b.have.Lifecycle
+		}
+		s.Lifecycle = s.Lifecycle.WithHistory(b.want.HistoryDays)
+	}
 	if s.Policy != nil {
 		for _, id := range s.Policy.Principals() {
 			if b.isDeletedPrincipal(id) {

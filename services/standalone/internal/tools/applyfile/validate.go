@@ -113,7 +113,26 @@ func (f *File) validateNames(name string, b *Bucket, owners map[string]string) e
 	return err
 }
 
+// validateHistory parses the field history, which implies versioning.
+func (f *File) validateHistory(b *Bucket, p Path) (err error) {
+	at := p.With("history")
+	if !f.Has(at) {
+		return nil
+	}
+	if b.HistoryDays, err = setting.ParseHistory(b.History); err != nil {
+		return f.Errorf(at, "%v", err)
+	}
+	if b.Versioning == setting.Suspended {
+		return f.Errorf(at, "a history needs versioning, which this file suspends")
+	}
+	b.Versioning, f.positions[p.With("versioning").key()] = setting.Enabled, f.positions[at.key()]
+	return nil
+}
+
 func (f *File) validateSettings(b *Bucket, p Path) error {
+	if err := f.validateHistory(b, p); err != nil {
+		return err
+	}
 	if b.ObjectLock != nil && b.Versioning == setting.Unversioned {
 		b.Versioning = setting.Enabled // Object Lock requires versioning
 		f.positions[p.With("versioning").key()] = f.positions[p.With("objectLock").key()]

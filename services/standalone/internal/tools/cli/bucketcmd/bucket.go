@@ -27,7 +27,7 @@ characters).`,
 		bucketPermission(c, "deny", "revoke", "DenyBucketKey", "Revoke access of a key to a bucket"),
 		bucketAlias(c, "alias", "AddBucketAlias", "Add an alias to a bucket"),
 		bucketAlias(c, "unalias", "RemoveBucketAlias", "Remove an alias from a bucket"),
-		bucketSet(c), bucketWebsite(c), bucketQuotas(c), bucketInspect(c), bucketCleanup(c),
+		bucketSet(c), bucketRewind(c), bucketClone(c), bucketWebsite(c), bucketQuotas(c), bucketInspect(c), bucketCleanup(c),
 	)
 	return cmd
 }
@@ -73,8 +73,8 @@ const noBuckets = "No buckets yet. Make one with: hangar bucket create NAME"
 // bucketSizes lists all buckets with what they hold, the largest first.
 func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 	return command.ShowGet(c, cmd, "ListBucketsInfo", nil, func(p *terminal.Page, list []adminv2.BucketInfo) {
-		slices.SortStableFunc(list, func(a, b adminv2.BucketInfo) int { return cmp.Compare(b.Bytes, a.Bytes) })
-		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "ACCESS")
+		slices.SortStableFunc(list, func(a, b adminv2.BucketInfo) int { return cmp.Compare(b.TotalBytes(), a.TotalBytes()) })
+		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "TOTAL", "ACCESS")
 		for _, b := range list {
 			name, keys := command.FullID(b.ID), []string{}
 			if len(b.GlobalAliases) > 0 {
@@ -83,7 +83,7 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 			for _, k := range append(b.Keys, b.PolicyKeys...) {
 				keys = append(keys, cmp.Or(k.Name, k.AccessKeyID))
 			}
-			t.Row(name, terminal.Count(b.Objects), terminal.Bytes(b.Bytes), strings.Join(keys, ", "))
+			t.Row(name, terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Bytes(b.NoncurrentBytes), terminal.Bytes(b.TotalBytes()), strings.Join(keys, ", "))
 		}
 		p.List(t, noBuckets)
 	})

@@ -1,7 +1,9 @@
 package bucketcmd
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -73,10 +76,12 @@ func objectDeleted(c *command.CLI) *cobra.Command {
 
 func objectRestore(c *command.CLI) *cobra.Command {
 	var since time.Duration
+	var isPrefix bool
 	cmd := &cobra.Command{
-		Use: "restore BUCKET PREFIX", Short: "Restore deleted objects", Args: cobra.ExactArgs(2),
-		Long: `Restore the last version of each deleted object whose key begins with PREFIX.
-Existing objects are not changed. The prefix "" selects all objects.`,
+		Use: "restore BUCKET KEY", Short: "Restore deleted objects", Args: cobra.ExactArgs(2),
+		Long: `Restore the last version of a deleted object. If KEY ends with a slash, or no object
+has that key, restore all deleted objects whose key begins with it; "" selects the
+whole bucket. Existing objects are not changed.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar object restore photos 2026/cat.jpg\n  hangar object restore photos \"\" --deleted-within 2h",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -84,11 +89,20 @@ Existing objects are not changed. The prefix "" selects all objects.`,
 			if err != nil {
 				return err
 			}
+			exact := !isPrefix && args[1] != "" && !strings.HasSuffix(args[1], "/")
+			if exact {
+				_, err := c.Get(cmd, "ListObjectVersions", url.Values{"bucketId": {string(b.ID)}, "key": {args[1]}})
+				if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusForbidden) {
+					exact = false // a token may be limited to listing and restoring deleted objects
+				} else if err != nil {
+					return err
+				}
+			}
 			restored := adminv2.Restored{Keys: []string{}}
 			err = deletedPages(c, cmd, args[0], args[1], func(page adminv2.DeletedObjects) error {
 				keys := make([]string, 0, len(page.Objects))
 				for _, o := range page.Objects {
-					if since == 0 || time.Since(o.Deleted) <= since {
+					if (!exact || o.Key == args[1]) && (since == 0 || time.Since(o.Deleted) <= since) {
 						keys = append(keys, o.Key)
 					}
 				}
@@ -109,6 +123,7 @@ Existing objects are not changed. The prefix "" selects all objects.`,
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&isPrefix, "prefix", false, "treat KEY as a prefix even if an object has that key")
 	cmd.Flags().Var(terminal.Span{To: &since}, "deleted-within", "only objects that were deleted within this time, such as 2h")
 	return cmd
 }
@@ -138,7 +153,7 @@ aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 					} else if v.RetainedUntil != nil && v.RetainedUntil.After(time.Now()) {
 						note = "locked until " + v.RetainedUntil.Format(time.DateOnly)
 					}
-					t.Row(p.Since(v.Modified), size, v.VersionID, note)
+					t.Row(v.Modified.Local().Format("2006-01-02T15:04:05.000Z07:00"), size, v.VersionID, note)
 				}
 				p.Table(t)
 				if page.More {

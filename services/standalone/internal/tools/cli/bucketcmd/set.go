@@ -3,6 +3,7 @@ package bucketcmd
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -127,14 +128,15 @@ func bucketSet(c *command.CLI) *cobra.Command {
 		Long: `Change settings of a bucket. Settings that you do not pass stay unchanged. --setting
 takes any setting in the format of the Admin API; see hangar bucket info --json.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
+		Example:           "  hangar bucket set photos --history 30d\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
 	}
-	typed, flags := make([][]string, len(settingFlags)), []string{"setting"}
+	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history"}
 	for i, f := range settingFlags {
 		cmd.Flags().StringArrayVar(&typed[i], f.flag, nil, f.usage)
 		flags = append(flags, f.flag)
 	}
 	var others []string
+	history := cmd.Flags().String("history", "", "keep overwritten and deleted objects for this long, such as 30d, or forever; enables versioning")
 	cmd.Flags().StringArrayVar(&others, "setting", nil, "NAME=JSON; null removes the setting")
 	cmd.MarkFlagsOneRequired(flags...)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -159,6 +161,11 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			}
 			settings[name] = json.RawMessage(value)
 		}
+		if cmd.Flags().Changed("history") {
+			if err := addHistory(c, cmd, args[0], *history, settings); err != nil {
+				return err
+			}
+		}
 		update := adminv2.SettingsUpdate{}
 		for name, value := range settings {
 			text, err := json.Marshal(value)
@@ -172,11 +179,38 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 	return cmd
 }
 
+// addHistory adds versioning and the lifecycle rule of --history to the settings that will change.
+func addHistory(c *command.CLI, cmd *cobra.Command, bucket, length string, settings map[string]any) error {
+	days, err := setting.ParseHistory(length)
+	if v := settings["versioning"]; v != nil && v != "Enabled" || settings["lifecycle"] != nil {
+		err = errors.New("--history sets versioning and a lifecycle rule: change those in a separate command")
+	}
+	if err != nil {
+		return command.UsageError(err)
+	}
+	_, b, err := c.FindBucket(cmd, bucket)
+	settings["versioning"], settings["lifecycle"] = setting.Enabled, b.Settings.Lifecycle.WithHistory(days)
+	return err
+}
+
+// historyText describes how long old versions are kept, by the rule that expires them first.
+func historyText(rules setting.Lifecycle) string {
+	rules = slices.DeleteFunc(slices.Clone(rules), func(r setting.LifecycleRule) bool { return !r.Enabled || r.NoncurrentDays == 0 })
+	if len(rules) == 0 {
+		return "forever"
+	}
+	first := slices.MinFunc(rules, func(a, b setting.LifecycleRule) int { return int(a.NoncurrentDays - b.NoncurrentDays) })
+	return fmt.Sprintf("at least %s (lifecycle rule %s)", terminal.Plural(int64(first.NoncurrentDays), "day"), first.ID)
+}
+
 // printSettings adds a row for each setting that printBucket does not show itself.
 func printSettings(t *terminal.Table, all *setting.Settings) {
 	var settings map[string]json.RawMessage
 	if text, err := json.Marshal(all); err != nil || json.Unmarshal(text, &settings) != nil {
 		t.Row("Settings", "see hangar bucket info --json")
+	}
+	if all.Versioning == setting.Enabled {
+		t.Row("History", historyText(all.Lifecycle))
 	}
 	shownElsewhere := []string{"maxBytes", "maxObjects", "website", "cors", "lifecycle"}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
