@@ -36,6 +36,7 @@ func main() {
 	flag.DurationVar(&o.steady, "steady", 0, "measure how long single small writes take instead, under an even load of this length")
 	flag.DurationVar(&o.idle, "idle", 0, "measure the memory of idle processes instead, after a rest of this length")
 	flag.IntVar(&o.slow, "slow", 0, "measure the memory of processes instead, while this many slow clients upload and download")
+	flag.IntVar(&o.visitors, "visitors", 0, "measure small reads instead, beside this many slow streams and a quarter as many paused ones, and beside as many slow uploads as paused streams")
 	faults := flag.Bool("faults", false, "measure three nodes instead of which one is killed, paused or slowed down")
 	scrub := flag.Bool("scrub", false, "measure reads beside a scrub instead")
 	polls := flag.Bool("polls", false, "measure polls of K2V instead")
@@ -67,6 +68,8 @@ func main() {
 		what, turn = runFaults, 15*time.Second
 	case o.long > 0:
 		what = runLong
+	case o.visitors > 0:
+		what, turn = runVisitors, 15*time.Second
 	case o.slow > 0:
 		what = runSlow
 	case o.idle > 0:

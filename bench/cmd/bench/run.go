@@ -18,6 +18,8 @@ import (
 )
 
 type options struct {
+	// visitors is the number of slow streams.
+	visitors int
 	bin, dir string
 	turn     time.Duration
 	rounds   int
