@@ -176,8 +176,9 @@ services:
       HANGAR_TLS_CERT: /etc/hangar/tls.crt
       HANGAR_TLS_KEY: /etc/hangar/tls.key
       HANGAR_S3_DRAIN: 4s
+      HANGAR_SPOOL_DIR: /data
       HANGAR_COMPOSE_SERVICE: gateway # replicas cannot have a hostname each; needs nsswitch.conf
-    volumes: ["${HANGAR_SECRETS:-./secrets}/gateway:/etc/hangar:ro", "./nsswitch.conf:/etc/nsswitch.conf:ro"]
+    volumes: ["${HANGAR_SECRETS:-./secrets}/gateway:/etc/hangar:ro", /data, "./nsswitch.conf:/etc/nsswitch.conf:ro"]
     healthcheck: {<<: *health, test: [CMD, /gateway, health]}
     depends_on: *brokers
     scale: "${HANGAR_GATEWAYS:-2}"

@@ -25,6 +25,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/requestlog"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/gateway/internal/spool"
 	"hangar.example/hangar.git/services/gateway/internal/trail"
 	"hangar.example/hangar.git/services/gateway/internal/watch"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
@@ -58,15 +59,16 @@ type Config struct {
 	Encrypted      bool            `env:"HANGAR_S3_DISKS_ENCRYPTED" envDefault:"false" desc:"Set this if all disks of the cluster are encrypted: S3 clients may then ask for x-amz-server-side-encryption: AES256, which is refused otherwise"`
 	ACLs           bool            `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Let access control lists, such as public-read, count in all buckets that are made from now on. Set it on gateways and admin processes"`
 	IgnoreACLs     bool            `env:"HANGAR_S3_IGNORE_ACLS" envDefault:"false" desc:"Accept access control lists, such as public-read, in all buckets that S3 clients make from now on, but let nobody in by them, as MinIO does. HANGAR_S3_ACLS wins"`
+	Lenient        bool            `env:"HANGAR_S3_LENIENT" envDefault:"false" desc:"Accept harmless mistakes that MinIO accepts and AWS refuses, such as an empty PUT without Content-Length, or policy elements in lower case"`
 	CORSOrigins    []string        `env:"HANGAR_S3_CORS_ORIGINS" desc:"Origins of web pages that may use buckets without CORS rules of their own, comma separated, such as https://app.example.org; * is any. Pages need signed requests or links all the same"`
 	MinIOHealth    bool            `env:"HANGAR_S3_MINIO_HEALTH" envDefault:"false" desc:"Answer /minio/health/live, /minio/health/ready and /minio/health/cluster on the S3 API without a signature, as MinIO does"`
 	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Answer /minio/v2/metrics/cluster, /node and /bucket on the S3 API, with the names that dashboards for MinIO ask for: public for everybody, jwt for who has a token of mc admin prometheus generate, empty for nobody"`
 	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Answer mc admin on the S3 API, as MinIO does, for the owner's access key and users with the policy consoleAdmin. A bucket called minio loses what begins with admin/"`
 	ConsolePort    string          `env:"HANGAR_S3_CONSOLE_PORT" desc:"Port of the console, to which browsers are sent that open the address of the S3 API; empty: they get S3's answer"`
-	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"URL to which such browsers are sent in place of that port, for a console behind a proxy"`
+	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"URL to which such browsers are sent in place of that port, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed"`
 	TLSCert        string          `env:"HANGAR_TLS_CERT" desc:"File with the certificate of the S3 and the K2V API; empty serves plain HTTP"`
 	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the key of that certificate"`
-	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Requests of one access key served at once; more are answered with SlowDown. A third more is kept for other keys"`
+	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Requests of one access key served at once, in addition to six times as many downloads; more are answered with SlowDown. A third more is kept for other keys"`
 	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stall, neither sending nor reading a byte, before its request is ended"`
 	Grace          time.Duration   `env:"HANGAR_S3_GRACE" envDefault:"20s" desc:"How long a gateway that stops waits for its running requests"`
 	Drain          time.Duration   `env:"HANGAR_S3_DRAIN" envDefault:"0s" desc:"How long a gateway that is shutting down continues to serve while /health already fails, so that load balancers send new requests elsewhere"`
@@ -89,6 +91,7 @@ type Config struct {
 	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
 	BucketLogAfter time.Duration   `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway gathers the lines of a bucket's log for one log object, from 1s to 1h. A crash loses these lines"`
 	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"67108864" desc:"Memory for data that is read ahead from block nodes, in bytes or as 64MiB"`
+	SpoolDir       string          `env:"HANGAR_SPOOL_DIR" desc:"Directory for encrypted temporary files that hold one block for each slow client while memory is scarce; empty: the data directory of hangar server, or else the temporary directory of the system"`
 
 	RequestsOnly bool        `env:"HANGAR_GATEWAY_REQUESTS_ONLY" envDefault:"false" desc:"Serve requests only, and leave bucket replication, re-encryption and the daily sweep to other gateways. At least one gateway must run without this"`
 	Window       work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Time of day, on the clock of the machine, at which the work begins that comes daily or less often, such as scrubs. Disks that nobody uses sleep for the rest of the day. off: at any time"`
@@ -233,7 +236,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	copies := g.newReplicator()
 	store := objects.New(g.deps.Rows, g.deps.Blocks, log, g.withClockGuard(objects.Config{
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
-		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory),
+		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory), Spool: spool.New(g.cfg.SpoolDir, log),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
 		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, Identities: g.identities, Gaps: g.gaps, While: g.deps.While,
 		Limits: g.limits, Notifications: g.notifications, CommonNotes: g.commonNotes, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
@@ -249,7 +252,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
+		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	g.deps.Telemetry.Health.Register("s3", g.check)

@@ -139,6 +139,7 @@ func Run(ctx context.Context, c Config) (ended error) {
 // prepare finds what is wrong before anything is written.
 func (c *Config) prepare(ctx context.Context) error {
 	c.Meta.Dir, c.Blocks.Dir = filepath.Join(c.Dir, "meta"), filepath.Join(c.Dir, "blocks")
+	c.Gateway.SpoolDir = cmp.Or(c.Gateway.SpoolDir, c.Dir)
 	for _, v := range []interface{ Validate() error }{&c.Gateway, &c.Meta, &c.Blocks, &c.Apply} {
 		if err := v.Validate(); err != nil {
 			return err
@@ -342,6 +343,9 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 	if !s.member.Runs(membership.Gateway) {
 		a.S3Endpoint, a.K2VEndpoint = "", ""
 	}
+	if public := s.c.advertised(a).S3Endpoint; public != a.S3Endpoint {
+		a.PublicS3 = public
+	}
 	if made.BucketDeleted {
 		a.Bucket = ""
 	}
@@ -411,6 +415,7 @@ func (s *server) refusal() error {
 // announce says that the server is ready and how to use it, with notices of a line
 // each.
 func (s *server) announce(a datadir.Access, first bool, notices ...string) {
+	a = s.c.advertised(a)
 	bucket := cmp.Or(a.Bucket, "first-bucket")
 	w := s.c.Out
 	secret := a.SecretKey

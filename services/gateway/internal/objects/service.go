@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/services/gateway/internal/spool"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -51,6 +52,8 @@ type Config struct {
 	// together, in bytes; 64 MiB each. Requests wait for a first block, and do
 	// without read-ahead, when it is used up.
 	WriteMemory, ReadMemory int64
+	// Spool takes the blocks of slow clients when that memory is scarce; nil means that they keep it.
+	Spool *spool.Dir
 	// MinPartBytes is the least size of a part that is not the last; 5 MiB.
 	MinPartBytes int64
 	// ClaimAfter is when a stream claims its blocks, and how often it renews
@@ -205,7 +208,7 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 	}
 	s.streams = blockstream.New(rows, blocks, log, blockstream.Config{
 		BlockBytes: cfg.BlockBytes, PageBlocks: cfg.PageBlocks, WriteWindow: cfg.WriteWindow, ReadWindow: cfg.ReadWindow,
-		WriteMemory: cfg.WriteMemory, ReadMemory: cfg.ReadMemory, ClaimAfter: cfg.ClaimAfter, While: cfg.While, Now: cfg.Now,
+		WriteMemory: cfg.WriteMemory, ReadMemory: cfg.ReadMemory, Spool: cfg.Spool, ClaimAfter: cfg.ClaimAfter, While: cfg.While, Now: cfg.Now,
 	})
 	s.ledger = quota.NewLedger(s.Used, cfg.Now)
 	return s
