@@ -16,11 +16,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/services/admin/internal/auditor"
+	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
 	"hangar.example/hangar.git/services/admin/internal/minioapi"
 	"hangar.example/hangar.git/services/admin/internal/notify"
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
+	"hangar.example/hangar.git/services/admin/internal/ops/reports"
+	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
@@ -98,7 +102,7 @@ type Deps struct {
 	Mirror   *control.Mirror
 	// Rows tells whether buckets are empty. Without it none can be deleted.
 	Rows metaapi.Rows
-	// LeftRows are what backups read: see ops.Options. Nil means Rows.
+	// LeftRows are what backups read: see controlplane.Options. Nil means Rows.
 	LeftRows metaapi.Rows
 	// Outages notices when other zones do not answer; nil: there are none.
 	Outages *outage.Watch
@@ -132,10 +136,10 @@ type Peers = ops.Peers
 type Machine = ops.Machine
 
 // BootstrapInput is what a cluster starts with.
-type BootstrapInput = ops.BootstrapInput
+type BootstrapInput = setup.BootstrapInput
 
 // Bootstrapped is what there is after Bootstrap, and what it made.
-type Bootstrapped = ops.Bootstrapped
+type Bootstrapped = setup.Bootstrapped
 
 // Service is one admin process. Methods are safe for concurrent use.
 type Service struct {
@@ -144,8 +148,8 @@ type Service struct {
 	fleet *fleet
 	store *control.Store
 	drive *coordinator.Driver
-	ops   *ops.Ops
-	day   *ops.Recorder
+	ops   *controlplane.Plane
+	day   *reports.Recorder
 	// auditor records changes; nil without Deps.Rows.
 	auditor *auditor.Auditor
 	// notify sends events; nil without targets.
@@ -192,13 +196,15 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	if deps.Machines == nil {
 		deps.Machines = joinServers{s.fleet}
 	}
-	s.ops = ops.New(ops.Options{
-		Notify: s.notify,
-		Store:  store, Mirror: deps.Mirror, Fleet: s.fleet, Driver: s.drive, Rows: deps.Rows, LeftRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
-		Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now,
+	if deps.Now == nil {
+		deps.Now = time.Now
+	}
+	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now}
+	s.ops = controlplane.New(cluster, controlplane.Options{
+		Notify: s.notify, Driver: s.drive, Rows: deps.Rows, SurvivingRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
 	})
 	s.auditor = s.newAuditor()
-	s.day = ops.NewRecorder(s.ops, deps.Dir)
+	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)
 	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})
 	s.http = httpapi.New(httpapi.Options{
 		Ops: s.ops, Day: s.day, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
@@ -210,16 +216,18 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 // bucket) and leaves alone what is there. It may run before Run, at every
 // start, and in several processes at once.
 func (s *Service) Bootstrap(ctx context.Context, in BootstrapInput) (Bootstrapped, error) {
-	return s.ops.Bootstrap(ctx, in)
+	return s.ops.Setup.Bootstrap(ctx, in)
 }
 
 // Propose stages roles of nodes that have none, for the operator to apply.
 func (s *Service) Propose(ctx context.Context, roles []catalog.Role) error {
-	return s.ops.Propose(ctx, roles)
+	return s.ops.Layouts.Propose(ctx, roles)
 }
 
 // Buckets is what gateways of the same process may use without rpc.
-func (s *Service) Buckets() adminapi.Buckets { return s.auditor.Buckets(ops.S3Buckets{Ops: s.ops}) }
+func (s *Service) Buckets() adminapi.Buckets {
+	return s.auditor.Buckets(buckets.S3Buckets{Ops: s.ops.Buckets})
+}
 
 // Management is the same for calls of MinIO's admin API.
 func (s *Service) Management() adminapi.Management {
@@ -265,7 +273,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("replication", s.watchReplication)
 		g.Go("places", s.trackAges)
 		g.Go("feature level", s.maintainLevel)
-		g.Go("keyring", s.ops.Seals().Run)
+		g.Go("keyring", s.ops.Seals.Run)
 		if s.notify != nil {
 			g.Go("events", s.notify.Run)
 			g.Defer("targets of events", func(context.Context) error { s.notify.Close(); return nil })
@@ -275,7 +283,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return errors.Join(err, ln.Close())
 		}
-		stopOperator, err := nodeapi.ServeOperator(s.deps.Conn, ops.ServiceAdmin, s.deps.Conn.Node(), ops.Operator{Ops: s.ops, Set: set, Lifecycle: rules})
+		stopOperator, err := nodeapi.ServeOperator(s.deps.Conn, ops.ServiceAdmin, s.deps.Conn.Node(), buckets.Operator{Ops: s.ops.Buckets, Driver: s.drive, Set: set, Lifecycle: rules})
 		if err != nil {
 			return errors.Join(err, ln.Close())
 		}

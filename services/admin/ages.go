@@ -41,7 +41,7 @@ func (s *Service) trackAges(ctx context.Context) error {
 			s.deps.Log.DebugContext(ctx, "cannot store the ages of nodes yet", "error", err)
 			clear(stored)
 		}
-		if err := s.ops.TakePlaces(ctx); err != nil {
+		if err := s.ops.Layouts.TakePlaces(ctx); err != nil {
 			s.deps.Log.DebugContext(ctx, "cannot give a refilled node its layout role yet", "error", err)
 		}
 	}

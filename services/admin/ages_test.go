@@ -27,7 +27,7 @@ func TestNodeThatWentBack(t *testing.T) {
 		{"has old rows by order", "old", copied, copied},
 	} {
 		last := map[object.NodeID]nodeapi.Age{node: before}
-		nodes := []ops.Node{{ID: self, Version: "new"}, {ID: node, Version: c.version, Age: c.now}}
+		nodes := []ops.Node{{Node: nodeapi.Node{ID: self, Version: "new"}}, {Node: nodeapi.Node{ID: node, Version: c.version, Status: nodeapi.Status{Age: c.now}}}}
 		keepHighestAges(last, nodes, self)
 		if nodes[1].Age != c.stored || last[node] != c.stored {
 			t.Errorf("a node that %s: %d is noted of %d and then %d", c.what, nodes[1].Age, before, c.now)

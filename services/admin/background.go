@@ -38,10 +38,10 @@ func (s *Service) followRules(g *lifecycle.Group, set *work.Set) (*work.Task, er
 	var task *work.Task
 	task, err := set.Task(work.TaskOptions{
 		WorkerOptions: work.WorkerOptions{Name: "lifecycle", Tranquility: restful, Notes: func() []string {
-			return []string{fmt.Sprintf("%d uploads aborted since the start", s.ops.AbortedUploads())}
+			return []string{fmt.Sprintf("%d uploads aborted since the start", s.ops.Buckets.AbortedUploads())}
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
-			return s.ops.LifecycleStep(ctx, cursor, func(err error) { task.Result(err) })
+			return s.ops.Buckets.LifecycleStep(ctx, cursor, func(err error) { task.Result(err) })
 		},
 		Interval: work.Daily, Prompt: true,
 	})

@@ -6,12 +6,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/controlplane"
+	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 )
 
 // clusterMetrics shows the cluster as this admin process sees it: all of them
 // see the same within a few seconds.
-type clusterMetrics struct{ ops *ops.Ops }
+type clusterMetrics struct{ ops *controlplane.Plane }
 
 var (
 	nodeLabels      = []string{"id", "service", "zone"}
@@ -55,9 +56,9 @@ func (m clusterMetrics) Collect(to chan<- prometheus.Metric) {
 	}
 	m.ops.Look(context.Background()) // which ends
 	is := map[bool]float64{true: 1}
-	h := m.ops.Health()
-	gauge(descHealthy, is[h.Status == ops.Healthy])
-	gauge(descAvailable, is[h.Status != ops.Unavailable])
+	h := m.ops.Problems.Health()
+	gauge(descHealthy, is[h.Status == problems.Healthy])
+	gauge(descAvailable, is[h.Status != problems.Unavailable])
 	gauge(descKnown, float64(h.KnownNodes))
 	gauge(descConnected, float64(h.ConnectedNodes))
 	gauge(descStorage, float64(h.StorageNodes))

@@ -22,7 +22,7 @@ func (s *Service) setUpEvents() error {
 	if len(targets) > 0 {
 		s.notify = notify.New(notify.Options{
 			Rows: s.deps.Rows, View: s.deps.Mirror.View, Updated: s.deps.Mirror.Updated, Targets: targets, Audit: audited, Log: s.deps.Log,
-			Mine: func(ctx context.Context, t ...setting.Target) bool { return s.ops.Sends(ctx, t...) },
+			Mine: func(ctx context.Context, t ...setting.Target) bool { return s.ops.Notifications.Sends(ctx, t...) },
 		})
 		warnings = func() []string { return append(s.notify.Warnings(), unknown.warnings()...) }
 		s.deps.Registry.MustRegister(eventMetrics{s.notify})

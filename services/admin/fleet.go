@@ -295,13 +295,8 @@ func (f *fleet) Nodes() []ops.Node {
 		if f.retired(s, now) {
 			continue
 		}
-		n := ops.Node{
-			ID: s.node.ID, Service: s.node.Service, Zone: s.node.Zone, Hostname: s.node.Hostname,
-			Version: s.node.Version, Level: s.node.Level, Started: s.node.Started, Age: s.node.Age, PID: s.node.PID, Dir: s.node.Dir, Replaces: s.node.Replaces, Seals: s.node.Seals,
-			Addr: cmp.Or(s.node.S3Addr, s.node.AdminAddr, s.node.Addr, serving[programOf(s.node)]), K2VAddr: s.node.K2VAddr, Up: s.up(now), LastSeen: s.at,
-			Failing: s.node.Failing, ReadOnly: s.node.ReadOnly, Directories: s.node.Directories, Warnings: s.node.Warnings, Targets: s.node.Targets, Ways: s.node.Ways, Traffic: s.node.Traffic, Sealing: s.node.Sealing,
-			Endpoint: s.node.Endpoint, RequestsOnly: s.node.RequestsOnly,
-		}
+		n := ops.Node{Node: s.node, Up: s.up(now), LastSeen: s.at}
+		n.Addr = cmp.Or(n.S3Addr, n.AdminAddr, n.Addr, serving[programOf(s.node)])
 		if d := s.node.Disk; d != nil {
 			n.AvailableBytes, n.TotalBytes, n.FileSystem = d.FreeBytes, d.TotalBytes, d.FileSystem
 		}
@@ -311,7 +306,7 @@ func (f *fleet) Nodes() []ops.Node {
 		out = append(out, n)
 	}
 	for _, s := range f.refusing {
-		out = append(out, ops.Node{ID: s.node.ID, Service: s.node.Service, Hostname: s.node.Hostname, Dir: s.node.Dir, LastSeen: s.at, Refuses: s.node.Refuses})
+		out = append(out, ops.Node{Node: nodeapi.Node{ID: s.node.ID, Service: s.node.Service, Hostname: s.node.Hostname, Dir: s.node.Dir, Refuses: s.node.Refuses}, LastSeen: s.at})
 	}
 	slices.SortFunc(out, func(a, b ops.Node) int {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), slices.Compare(a.ID[:], b.ID[:]))

@@ -1,7 +1,14 @@
 package admin
 
-import "net/http"
+import (
+	"net/http"
+
+	"hangar.example/hangar.git/services/admin/internal/httpapi"
+)
 
 // Client returns an HTTP client that calls this process's own Admin API, at any http:// address.
 // The client is usable once the channel from Ready is closed.
 func (s *Service) Client() *http.Client { return s.http.Client() }
+
+// Operations returns the HTTP method of each Admin API operation, by name.
+func Operations() map[string]string { return httpapi.Methods() }

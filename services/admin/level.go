@@ -16,7 +16,7 @@ func (s *Service) maintainLevel(ctx context.Context) error {
 			continue
 		}
 		if !migrated {
-			err := s.ops.BindFolders(ctx)
+			err := s.ops.Keys.BindFolders(ctx)
 			if migrated = err == nil; !migrated {
 				s.deps.Log.WarnContext(ctx, "keys of folders still go by the names of their buckets: trying again", "error", err)
 			}

@@ -11,7 +11,7 @@ import (
 // ImportUsers creates the policies, groups, users and service accounts exported from MinIO, like
 // the Admin API operation ImportUsers.
 func (s *Service) ImportUsers(ctx context.Context, in adminv2.UserImport) (adminv2.UsersImported, error) {
-	return s.ops.IAM().ImportUsers(ctx, in)
+	return s.ops.IAM.ImportUsers(ctx, in)
 }
 
 // EnsureNamedKey creates a key for SSE-KMS unless it exists. It reports false while the cluster
@@ -24,6 +24,7 @@ func (s *Service) EnsureNamedKey(ctx context.Context, name string) (bool, error)
 	if slices.ContainsFunc(ring.Stored().Keys, func(e sealkey.Entry) bool { return e.Name == name }) {
 		return true, nil
 	}
-	_, err := s.ops.ChangeSealKey(ctx, adminv2.SealKeyChange{Action: adminv2.CreateSealKey, Key: name})
+	rev, err := s.ops.Seals.ChangeKey(ctx, adminv2.SealKeyChange{Action: adminv2.CreateSealKey, Key: name})
+	_, err = s.ops.Done(ctx, rev, err)
 	return err == nil, err
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/rows/replication"
@@ -24,7 +24,7 @@ const replicationPollInterval = 15 * time.Second
 // replicationWatch caches the status of the replication targets for metrics and warnings. Safe for
 // concurrent use.
 type replicationWatch struct {
-	ops *ops.Ops
+	ops *controlplane.Plane
 
 	mu       sync.Mutex
 	lags     map[string]lag // guarded by mu; by the name of the target
@@ -73,11 +73,11 @@ func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []
 			if len(b.RulesFor(r.ID)) == 0 {
 				continue
 			}
-			s, err := w.ops.RemoteStatus(ctx, b, r)
+			s, err := w.ops.Remotes.RemoteStatus(ctx, b, r)
 			if err != nil {
 				return err
 			}
-			unrecorded = errors.Join(unrecorded, w.ops.RecordIdentity(ctx, b, r, &s))
+			unrecorded = errors.Join(unrecorded, w.ops.Remotes.RecordIdentity(ctx, b, r, &s))
 			lags[r.Name] = lags[r.Name].plus(&s, w.ops.Now())
 			name := cmp.Or(append(v.GlobalAliases(b.ID), b.ID.String())...)
 			if s.Problem != "" {

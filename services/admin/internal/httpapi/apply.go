@@ -4,7 +4,7 @@ import (
 	"crypto/subtle"
 	"slices"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -17,7 +17,7 @@ const tagApply = "Apply"
 // applyOperations returns the Admin API operations that were added for `hangar apply`.
 func applyOperations() []operation {
 	return []operation{
-		large(write("GetApplyState", tagApply, "All buckets and access keys at one moment, and whether their secrets equal the given ones. An extension.", getApplyState)),
+		unaudited(large(write("GetApplyState", tagApply, "All buckets and access keys at one moment, and whether their secrets equal the given ones. An extension.", getApplyState))),
 		write("MarkApplied", tagApply, "Records which parts of a bucket or an access key hangar apply has created. An extension.", markApplied),
 		write("SetKeySecret", tagKey, "Replaces the secret of an access key with a given one, or creates the key. An extension.", setKeySecret),
 	}
@@ -40,7 +40,7 @@ func (g givenSecrets) match(url, keyID, stored string) adminv2.SecretMatch {
 }
 
 func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyState, _ error) {
-	s, err := c.s.ops.ApplySnapshot(c.ctx)
+	s, err := c.s.ops.Setup.ApplySnapshot(c.ctx)
 	if err != nil {
 		return none, err
 	}
@@ -74,31 +74,27 @@ func markApplied(c call, in adminv2.AppliedChange) (done adminv2.Done, _ error) 
 	if in.File == "" || (in.BucketID == "") == (in.AccessKeyID == "") {
 		return done, invalid("give file, and either bucketId or accessKeyId")
 	}
-	if err := c.s.ops.CheckControl(c.ctx); err != nil {
+	if err := c.s.ops.Machines.CheckControl(c.ctx); err != nil {
 		return done, err
 	}
-	change := ops.AppliedChange{File: in.File, Add: in.Add, Remove: in.Remove}
+	change := setup.AppliedChange{File: in.File, Add: in.Add, Remove: in.Remove}
 	if in.AccessKeyID != "" {
-		return done, c.s.ops.MarkKey(c.ctx, in.AccessKeyID, change)
+		return done, c.s.ops.Setup.MarkKey(c.ctx, in.AccessKeyID, change)
 	}
 	id, err := parseBucket(in.BucketID)
 	if err != nil {
 		return done, err
 	}
-	return done, c.s.ops.MarkBucket(c.ctx, id, change)
+	return done, c.s.ops.Setup.MarkBucket(c.ctx, id, change)
 }
 
 func setKeySecret(c call, in adminv2.KeySecret) (done adminv2.Done, _ error) {
 	if err := catalog.ValidSecret(in.SecretAccessKey); err != nil {
 		return done, err
 	}
-	set := c.s.ops.SetSecret
+	set := c.s.ops.Setup.SetSecret
 	if in.Create {
-		set = c.s.ops.CreateChosenKey
+		set = c.s.ops.Setup.CreateChosenKey
 	}
-	receipt, err := set(c.ctx, in.AccessKeyID, in.SecretAccessKey)
-	if err == nil {
-		c.applied(receipt)
-	}
-	return done, err
+	return done, c.applied(set(c.ctx, in.AccessKeyID, in.SecretAccessKey))
 }

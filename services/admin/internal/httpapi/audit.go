@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -62,7 +61,7 @@ func listAuditEntries(c call) (out adminv2.AuditEntries, err error) {
 	if f.Since, f.Until, err = timeRange(c); err != nil {
 		return out, err
 	}
-	entries, next, err := c.s.ops.AuditEntries(c.ctx, log, f, c.Query("after"))
+	entries, next, err := c.s.ops.Reports.AuditEntries(c.ctx, log, f, c.Query("after"))
 	return adminv2.AuditEntries{Entries: append([]audit.Entry{}, entries...), Next: next}, err
 }
 
@@ -100,7 +99,7 @@ func getUsage(c call) (out adminv2.Usage, err error) {
 	if err != nil {
 		return out, err
 	}
-	rows, err := c.s.ops.UsageReport(c.ctx, q, c.Query("bucket"))
+	rows, err := c.s.ops.Reports.UsageReport(c.ctx, q, c.Query("bucket"))
 	v, step := c.s.ops.View(), q.Step.Length()
 	out = adminv2.Usage{From: q.From.Truncate(step).UTC(), Until: q.Until.Add(step - 1).Truncate(step).UTC(), Rows: []adminv2.UsageRow{}}
 	for _, r := range rows {
@@ -119,15 +118,11 @@ func getUsage(c call) (out adminv2.Usage, err error) {
 	return out, err
 }
 
-// unaudited matches the operations that get no audit entry: read-only operations with a body, and
-// the block operations of a restore. The audit entries of ImportRows already cover a restore.
-var unaudited = regexp.MustCompile(`^(Get|List|Plan|Preview|Connect|ExportRow|ImportBlock$|ReferenceBlocks$)`)
-
 // beginEntry starts the audit entry of a request that may change something or reveal a secret. For
 // any other request, the returned Request is nil.
 func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, token *catalog.Token) (context.Context, *auditor.Request) {
 	reveals := o.Name == catalog.ScopeKeySecrets && c.Query(withSecret.Name) == "true"
-	if o.Open || !reveals && (o.Method == http.MethodGet || unaudited.MatchString(o.Name)) {
+	if o.Open || !reveals && !o.audited {
 		return ctx, nil
 	}
 	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: o.Name, Actor: s.anonymousActor(c)}
@@ -201,21 +196,11 @@ func parametersOf(c *fiber.Ctx, all []openapi.Parameter) map[string]any {
 	return given
 }
 
-// plainBodies lists the operations whose request bodies contain no secret and appear in audit
-// entries. For other operations, the audit entry shows only the resulting changes of the control
-// state.
-var plainBodies = []string{
-	"AbortClusterLayoutChange", "AddBucketAlias", "AllowBucketKey", "ApplyClusterLayout", "CleanupIncompleteUploads", "ClusterLayoutSkipDeadNodes",
-	"CreateAdminToken", "CreateBucket", "CreateKey", "DenyBucketKey", "DropEvents", "LaunchRepairOperation", "PurgeBlocks", "RemoveBucketAlias",
-	"RemoveMachine", "RestoreObjects", "RetryBlockResync", "SendTestEvent", "SetWorkerVariable", "SetZoneLimit", "UpdateAdminToken", "UpdateBucket",
-	"UpdateClusterLayout", "UpdateKey",
-}
-
-// auditBody adds the body of a request to its audit entry. It uses the decoded body, so a secret
+// recordBody adds the body of a request to its audit entry. It uses the decoded body, so a secret
 // under a misspelled field name is not recorded.
-func (c call) auditBody(name string, params []openapi.Parameter, in any) {
-	if c.entry != nil && slices.Contains(plainBodies, name) {
-		given := parametersOf(c.Ctx, params)
+func (c call) recordBody(in any) {
+	if c.entry != nil && c.op.auditsBody {
+		given := parametersOf(c.Ctx, c.op.Parameters)
 		given["body"] = in
 		c.entry.Input(given)
 		var about struct{ BucketID string }

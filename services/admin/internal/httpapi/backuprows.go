@@ -14,25 +14,24 @@ import (
 func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err error) {
 	cluster := c.s.ops.View().Cluster
 	out.Cluster, out.Region = cluster.ID, cluster.Region
-	out.Records, err = c.s.ops.PortableRecords(c.ctx)
+	out.Records, err = c.s.ops.Setup.PortableRecords(c.ctx)
 	out.Records = wire.NonNil(out.Records)
 	return out, err
 }
 
 func importControlRecords(c call, in adminapi.ControlRecords) (out adminapi.ImportedRecords, err error) {
-	out, receipt, err := c.s.ops.AdoptRecords(c.ctx, in)
-	if err == nil {
-		c.applied(receipt)
-		out.MissingKey, err = c.s.ops.Seals().MissingForRecords(in.Records)
+	out, receipt, err := c.s.ops.Setup.AdoptRecords(c.ctx, in)
+	if err = c.applied(receipt, err); err == nil {
+		out.MissingKey, err = c.s.ops.Seals.MissingForRecords(in.Records)
 	}
 	return out, err
 }
 
 func exportRowHeads(c call, in adminapi.HeadsRequest) (out adminapi.Heads, err error) {
 	if in.Versions {
-		return c.s.ops.Backups().VersionHeads(c.ctx, in.After)
+		return c.s.ops.Backups.VersionHeads(c.ctx, in.After)
 	}
-	page, err := c.s.ops.Backups().Heads(c.ctx, backups.RowKey(in.After))
+	page, err := c.s.ops.Backups.Heads(c.ctx, backups.RowKey(in.After))
 	out.Rows, out.More = []adminapi.Row{}, page.More
 	for _, e := range page.Entries {
 		name := in.After
@@ -46,10 +45,10 @@ func exportRows(c call, in adminapi.RowsRequest) (out adminapi.Rows, err error) 
 	if err := tooMany(len(in.Names) + len(in.Match)); err != nil {
 		return out, err
 	}
-	if out.Matches, err = c.s.ops.Backups().MatchVersions(c.ctx, in.Match); err != nil {
+	if out.Matches, err = c.s.ops.Backups.MatchVersions(c.ctx, in.Match); err != nil {
 		return out, err
 	}
-	out.Rows, err = c.s.ops.Backups().ReadRows(c.ctx, in.Names)
+	out.Rows, err = c.s.ops.Backups.ReadRows(c.ctx, in.Names)
 	out.Rows = wire.NonNil(out.Rows)
 	for _, row := range out.Rows {
 		if row != nil && in.HeadsOnly {
@@ -64,12 +63,12 @@ func importRows(c call, in adminapi.RowsImport) (out adminapi.ImportedRows, err 
 		return out, err
 	}
 	if len(in.Rows) > 0 {
-		defer c.s.ops.Seals().Imported()
+		defer c.s.ops.Seals.Imported()
 	}
-	if out.Outcomes, err = c.s.ops.Backups().RestoreRows(c.ctx, in.Rows, in.Overwrite); err != nil || in.Notice == nil {
+	if out.Outcomes, err = c.s.ops.Backups.RestoreRows(c.ctx, in.Rows, in.Overwrite); err != nil || in.Notice == nil {
 		return out, err
 	}
-	return out, c.s.ops.NoteRestore(c.ctx, *in.Notice)
+	return out, c.s.ops.Remotes.NoteRestore(c.ctx, *in.Notice)
 }
 
 // ownerParams are the query parameters that identify the manifest that references a block. The
@@ -102,7 +101,7 @@ func exportBlock(c call) (openapi.Octets, error) {
 	if err != nil {
 		return nil, invalid(err.Error())
 	}
-	return c.s.ops.Backups().ReadBlock(c.ctx, h)
+	return c.s.ops.Backups.ReadBlock(c.ctx, h)
 }
 
 func importBlock(c call, plain openapi.Octets) (nothing, error) {
@@ -120,7 +119,7 @@ func importBlock(c call, plain openapi.Octets) (nothing, error) {
 	if err != nil {
 		return nothing{}, err
 	}
-	return nothing{}, c.s.ops.Backups().RestoreBlock(c.ctx, owner, plain)
+	return nothing{}, c.s.ops.Backups.RestoreBlock(c.ctx, owner, plain)
 }
 
 func referenceBlocks(c call, in adminapi.BlocksReference) (out adminapi.ReferencedBlocks, err error) {
@@ -131,6 +130,6 @@ func referenceBlocks(c call, in adminapi.BlocksReference) (out adminapi.Referenc
 	if err != nil {
 		return out, err
 	}
-	out.Complete, out.Missing, err = c.s.ops.Backups().ReferenceBlocks(c.ctx, owner, in.Hashes, in.Read)
+	out.Complete, out.Missing, err = c.s.ops.Backups.ReferenceBlocks(c.ctx, owner, in.Hashes, in.Read)
 	return out, err
 }

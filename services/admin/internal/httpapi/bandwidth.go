@@ -9,10 +9,8 @@ func setZoneLimit(c call, in adminv2.ZoneLimit) (none adminv2.ZoneLimits, _ erro
 	if in.Zone == "" {
 		return none, invalid("give a zone")
 	}
-	receipt, err := c.s.ops.SetLine(c.ctx, in.Zone, in.Line)
-	if err != nil {
+	if err := c.applied(c.s.ops.Layouts.SetLine(c.ctx, in.Zone, in.Line)); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return adminv2.ZoneLimits{ZoneLimits: wire.DescribeLimits(c.s.ops.View().Lines)}, nil
 }

@@ -103,6 +103,6 @@ func cleanupIncompleteUploads(c call, in adminv2.OlderThan) (out adminv2.Cleaned
 	if in.OlderThanSecs == nil || *in.OlderThanSecs < 0 {
 		return out, invalid("give olderThanSecs, which is not negative")
 	}
-	out.UploadsDeleted, err = c.s.ops.CleanUploads(c.ctx, id, time.Duration(min(*in.OlderThanSecs, century))*time.Second)
+	out.UploadsDeleted, err = c.s.ops.Buckets.CleanUploads(c.ctx, id, time.Duration(min(*in.OlderThanSecs, century))*time.Second)
 	return out, err
 }

@@ -6,14 +6,14 @@ import (
 	"maps"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
+	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
-
-	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/wire"
 )
 
 func listBuckets(c call) ([]adminv2.BucketItem, error) {
@@ -78,10 +78,9 @@ func findBucket(v *control.View, pattern string) (found *catalog.Bucket, err err
 // is made, so counts that cannot be had do not make it an error: the header
 // X-Hangar-Usage then says "unavailable" and they are zero.
 func changed(c call, id object.BucketID, r ops.Receipt, err error) (info adminv2.BucketInfo, _ error) {
-	if err != nil {
+	if err := c.applied(r, err); err != nil {
 		return info, err
 	}
-	c.applied(r)
 	v := c.s.ops.View()
 	b := v.Bucket(id)
 	if b == nil {
@@ -102,11 +101,11 @@ func createBucket(c call, in adminv2.NewBucket) (none adminv2.BucketInfo, _ erro
 			return none, catalog.ValidBucketName(name)
 		}
 	}
-	var local *ops.LocalAlias
+	var local *buckets.LocalAlias
 	if l := in.LocalAlias; l != nil {
-		local = &ops.LocalAlias{KeyID: l.AccessKeyID, Name: l.Alias, Allow: catalog.Permission(l.Allow)}
+		local = &buckets.LocalAlias{KeyID: l.AccessKeyID, Name: l.Alias, Allow: catalog.Permission(l.Allow)}
 	}
-	b, receipt, err := c.s.ops.CreateBucket(c.ctx, name, local)
+	b, receipt, err := c.s.ops.Buckets.CreateBucket(c.ctx, name, local)
 	if err != nil {
 		return none, err
 	}
@@ -118,11 +117,7 @@ func deleteBucket(c call, _ nothing) (nothing, error) {
 	if err != nil {
 		return nothing{}, err
 	}
-	receipt, err := c.s.ops.DeleteBucket(c.ctx, id)
-	if err == nil {
-		c.applied(receipt)
-	}
-	return nothing{}, err
+	return nothing{}, c.applied(c.s.ops.Buckets.DeleteBucket(c.ctx, id))
 }
 
 func parseWebsite(w adminv2.WebsiteAccess) (none setting.Change, _ error) {
@@ -159,7 +154,7 @@ func updateBucket(c call, in adminv2.BucketUpdate) (none adminv2.BucketInfo, _ e
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Set(c.ctx, id, settings)
+	r, err := c.s.ops.Buckets.Set(c.ctx, id, settings)
 	return changed(c, id, r, err)
 }
 
@@ -219,7 +214,7 @@ func allowBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInf
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Allow(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
+	r, err := c.s.ops.Buckets.Allow(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
 	return changed(c, id, r, err)
 }
 
@@ -234,7 +229,7 @@ func denyBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Deny(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
+	r, err := c.s.ops.Buckets.Deny(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
 	return changed(c, id, r, err)
 }
 
@@ -260,7 +255,7 @@ func addBucketAlias(c call, in adminv2.AliasChange) (none adminv2.BucketInfo, _ 
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.AddAlias(c.ctx, id, keyID, name)
+	r, err := c.s.ops.Buckets.AddAlias(c.ctx, id, keyID, name)
 	return changed(c, id, r, err)
 }
 
@@ -269,6 +264,6 @@ func removeBucketAlias(c call, in adminv2.AliasChange) (none adminv2.BucketInfo,
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.RemoveAlias(c.ctx, id, keyID, name)
+	r, err := c.s.ops.Buckets.RemoveAlias(c.ctx, id, keyID, name)
 	return changed(c, id, r, err)
 }

@@ -6,7 +6,7 @@ import (
 )
 
 func describeChange(c call) *adminv2.ChangeJSON {
-	s := c.s.ops.ChangeStatus(c.ctx)
+	s := c.s.ops.Layouts.ChangeStatus(c.ctx)
 	if s == nil {
 		return nil
 	}
@@ -84,11 +84,10 @@ func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.Skip
 	if err != nil {
 		return none, err
 	}
-	skipped, receipt, err := c.s.ops.SkipDead(c.ctx, version)
-	if err != nil {
+	skipped, receipt, err := c.s.ops.Layouts.SkipDead(c.ctx, version)
+	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return adminv2.SkippedNodes{AckUpdated: adminv2.Nodes(skipped.Nodes), SyncUpdated: adminv2.Nodes(skipped.Copies)}, nil
 }
 
@@ -97,10 +96,8 @@ func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.Cluste
 	if err != nil {
 		return none, err
 	}
-	receipt, err := c.s.ops.Abort(c.ctx, version)
-	if err != nil {
+	if err := c.applied(c.s.ops.Layouts.Abort(c.ctx, version)); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return getClusterLayout(c)
 }

@@ -8,32 +8,24 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
-
-	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/wire"
 )
 
 func getClusterHealth(c call) (adminv2.ClusterHealth, error) {
-	h, overview, err := c.s.ops.Examine(c.ctx)
-	if err != nil {
-		return adminv2.ClusterHealth{}, err
-	}
-	h.Warnings = append(h.Warnings, overview.Warnings()...)
-	return adminv2.ClusterHealth{
-		Status: h.Status, KnownNodes: h.KnownNodes, ConnectedNodes: h.ConnectedNodes,
-		StorageNodes: h.StorageNodes, StorageNodesOK: h.StorageNodesOK, StorageNodesUp: h.StorageNodesUp,
-		Partitions: h.Partitions, PartitionsQuorum: h.PartitionsQuorum, PartitionsAllOK: h.PartitionsAllOK,
-		Changing: h.Changing, Readable: h.Readable, Reasons: wire.NonNil(h.Reasons), Warnings: wire.NonNil(h.Warnings),
-	}, nil
+	h, overview, err := c.s.ops.Problems.Examine(c.ctx)
+	h.Reasons, h.Warnings = wire.NonNil(h.Reasons), wire.NonNil(append(h.Warnings, overview.Warnings()...))
+	return h.ClusterHealth, err
 }
 
 func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
-	h, overview, err := c.s.ops.Examine(c.ctx)
+	h, overview, err := c.s.ops.Problems.Examine(c.ctx)
 	if err != nil {
 		return adminv2.ClusterStatus{}, err
 	}
@@ -47,7 +39,7 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 		status.LayoutVersion = v.Layout.Version
 		for _, r := range v.Layout.Roles {
 			if !heard[r.Node] {
-				status.Nodes = append(status.Nodes, c.s.describe(ops.Node{ID: r.Node, Service: r.Service}, v))
+				status.Nodes = append(status.Nodes, c.s.describe(ops.Node{Node: nodeapi.Node{ID: r.Node, Service: r.Service}}, v))
 			}
 		}
 		wire.AddBystanders(&status, v.Layout)
@@ -55,7 +47,9 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	addQueues(c, status.Nodes)
 	slices.SortFunc(status.Nodes, func(a, b adminv2.NodeStatus) int { return cmp.Compare(a.ID, b.ID) })
 	status.Change, status.FeatureLevel, status.Outdated = describeChange(c), v.Cluster.Level, []string{}
-	status.Overview = wire.DescribeOverview(overview)
+	if overview != nil {
+		status.Overview, overview.Advice = &overview.Overview, wire.NonNil(overview.Advice)
+	}
 	status.ZoneLimits = wire.DescribeLimits(v.Lines)
 	status.SealKeys = append([]string{}, v.Cluster.Seals...)
 	if v.Cluster.Level < feature.Newest {
@@ -70,7 +64,7 @@ const queueTime = time.Second
 // addQueues says of the nodes that are up how many blocks they have yet to fetch.
 func addQueues(c call, nodes []adminv2.NodeStatus) {
 	// Who was not reached stays without a figure; the question itself cannot be wrong.
-	told, _ := ops.Ask(c.ctx, c.s.ops, ops.Question{Nodes: ops.AllNodes, Services: ops.BlockServiceOnly, Timeout: queueTime},
+	told, _ := ops.Ask(c.ctx, c.s.ops.Cluster, ops.Question{Nodes: ops.AllNodes, Services: ops.BlockServiceOnly, Timeout: queueTime},
 		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
 	queued := map[string]int64{}
 	for id, f := range told.Success {
@@ -97,7 +91,7 @@ func (s *Server) describe(n ops.Node, v *control.View) adminv2.NodeStatus {
 		}
 	}
 	if n.Service == ops.ServiceMeta || n.Service == ops.ServiceBlocks {
-		status.Duty = s.ops.Duty(n.Service, n.ID)
+		status.Duty = s.ops.Layouts.Duty(n.Service, n.ID)
 		status.Draining = status.Duty == adminv2.DutyLeaving
 	}
 	return status
@@ -109,15 +103,15 @@ const countingTime = 10 * time.Second
 func getClusterStatistics(c call) (adminv2.ClusterStatistics, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, countingTime)
 	defer cancel()
-	all := c.s.ops.Statistics(ctx)
-	v, h := c.s.ops.View(), c.s.ops.Health()
+	all := c.s.ops.Reports.Statistics(ctx)
+	v, h := c.s.ops.View(), c.s.ops.Problems.Health()
 	var b strings.Builder
 	fmt.Fprintf(&b, "Cluster %s in region %s\nCopies: %d\nPartitions: %d\n",
 		v.Cluster.ID, v.Cluster.Region, v.Copies(), h.Partitions)
 	fmt.Fprintf(&b, "Buckets: %d\nAccess keys: %d\n", all.Buckets, v.KeyCount())
 	fmt.Fprintf(&b, "Storage nodes: %d of %d up\n", h.StorageNodesUp, h.StorageNodes)
 	if v.Layout != nil {
-		_, size := ops.PartitionUse(&v.Layout.Blocks, v.Layout.Roles)
+		_, size := layouts.PartitionUse(&v.Layout.Blocks, v.Layout.Roles)
 		fmt.Fprintf(&b, "Usable capacity: %s\n", wire.Size(size*int64(len(v.Layout.Blocks.Assign))))
 	}
 	out := adminv2.ClusterStatistics{
@@ -136,7 +130,7 @@ func getClusterStatistics(c call) (adminv2.ClusterStatistics, error) {
 
 // holdings adds up what the storage nodes hold.
 func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error {
-	told, err := ops.Ask(c.ctx, c.s.ops, ops.Question{Nodes: ops.AllNodes, Services: ops.StorageServices, Timeout: ops.QuickAnswer},
+	told, err := ops.Ask(c.ctx, c.s.ops.Cluster, ops.Question{Nodes: ops.AllNodes, Services: ops.StorageServices, Timeout: ops.QuickAnswer},
 		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
 	if err != nil {
 		return err

@@ -6,33 +6,20 @@ import "hangar.example/hangar.git/shared/cluster/adminv2"
 func eventOperations() []operation {
 	return []operation{
 		read("ListEventRoutes", tagCluster, "Which programs are to hear of changes in buckets, and what they have yet to take. An extension.", listEventRoutes),
-		write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent),
-		write("DropEvents", tagCluster, "Throws away events that wait for a target, which then never hears of them. An extension.", dropEvents),
+		auditBody(write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent)),
+		auditBody(write("DropEvents", tagCluster, "Throws away events that wait for a target, which then never hears of them. An extension.", dropEvents)),
 	}
 }
 
 func listEventRoutes(c call) (adminv2.EventRoutes, error) {
-	out := adminv2.EventRoutes{Targets: []string{}, Routes: []adminv2.EventRoute{}}
-	routes, err := c.s.ops.EventRoutes(c.ctx)
-	if err != nil {
-		return out, err
-	}
-	out.Targets = append(out.Targets, c.s.ops.Targets(c.ctx)...)
-	v := c.s.ops.View()
-	for _, r := range routes {
-		out.Routes = append(out.Routes, adminv2.EventRoute{
-			BucketID: adminv2.Bucket(r.Bucket), Aliases: append([]string{}, v.GlobalAliases(r.Bucket)...), Target: r.Target.String(), Known: r.Known,
-			Waiting: r.Waiting, Oldest: r.Oldest, Problem: r.Problem, Name: r.Name, Ended: r.Ended, OldestKey: r.OldestKey,
-		})
-	}
-	return out, nil
+	return c.s.ops.Notifications.EventRoutes(c.ctx)
 }
 
 func dropEvents(c call, in adminv2.EventsToDrop) (out adminv2.DroppedEvents, err error) {
 	if in.Target == "" || in.Bucket == "" {
 		return out, invalid("give a target and a bucket")
 	}
-	out.Dropped, out.More, err = c.s.ops.DropEvents(c.ctx, in.Target, in.Bucket, in.Key)
+	out.Dropped, out.More, err = c.s.ops.Notifications.DropEvents(c.ctx, in.Target, in.Bucket, in.Key)
 	return out, err
 }
 
@@ -40,5 +27,5 @@ func sendTestEvent(c call, in adminv2.TestEvent) (adminv2.Done, error) {
 	if in.Target == "" {
 		return adminv2.Done{}, invalid("give a target")
 	}
-	return adminv2.Done{}, c.s.ops.TestEvent(c.ctx, in.Target)
+	return adminv2.Done{}, c.s.ops.Notifications.TestEvent(c.ctx, in.Target)
 }

@@ -4,62 +4,39 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
-	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/services/admin/internal/ops/opstest"
+	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
-	"hangar.example/hangar.git/shared/runtime/natsd"
-	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // serve runs the API on a real control store and returns its address.
 func serve(f testing.TB) string {
-	log := slog.New(slog.NewTextHandler(io.Discard, nil))
-	srv, err := natsd.Start(natsd.Options{Dir: f.TempDir(), Logger: log})
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Cleanup(srv.Shutdown)
 	ctx, stop := context.WithCancel(context.Background())
-	conn, err := rpc.Connect(ctx, rpc.Options{InProcess: srv.InProcess(), Node: object.NewNodeID(), Logger: log})
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Cleanup(conn.Close)
-	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
-	if err != nil {
-		f.Fatal(err)
-	}
-	mirror, err := control.NewMirror(conn.NATS(), control.MirrorOptions{Log: log})
-	if err != nil {
-		f.Fatal(err)
-	}
-	o := ops.New(ops.Options{Store: store, Mirror: mirror, Rows: metatest.NewRows(), Log: log})
-	api := httpapi.New(httpapi.Options{Ops: o, Day: ops.NewRecorder(o, ""), AdminToken: "t", Log: log})
+	c, _ := opstest.New(f)
+	o := controlplane.New(c, controlplane.Options{Rows: metatest.NewRows()})
+	api := httpapi.New(httpapi.Options{Ops: o, Day: reports.NewRecorder(o.Reports, ""), AdminToken: "t", Log: c.Log})
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		f.Fatal(err)
 	}
-	done := make(chan error, 2)
-	go func() { done <- mirror.Run(ctx) }()
+	done := make(chan error, 1)
 	go func() { done <- api.Serve(ctx, ln) }()
 	f.Cleanup(func() {
 		stop()
-		for range 2 {
-			if err := <-done; err != nil {
-				f.Error(err)
-			}
+		if err := <-done; err != nil {
+			f.Error(err)
 		}
 	})
-	if err := mirror.WaitSynced(ctx); err != nil {
+	if err := c.Mirror.WaitSynced(ctx); err != nil {
 		f.Fatal(err)
 	}
 	return ln.Addr().String()

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"fmt"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -16,7 +16,7 @@ func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
 	if in.AccessKeyID == "" || in.SecretAccessKey == "" {
 		return out, invalid("give accessKeyId and secretAccessKey of the first key")
 	}
-	first := ops.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: "first", Bucket: in.Bucket}
+	first := setup.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: "first", Bucket: in.Bucket}
 	for _, n := range in.Nodes {
 		id, err := object.ParseNodeID(n.ID)
 		if err != nil {
@@ -24,10 +24,9 @@ func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
 		}
 		first.Roles = append(first.Roles, catalog.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
 	}
-	made, receipt, err := c.s.ops.Init(c.ctx, first, in.FormerSecret)
-	if err != nil {
+	made, receipt, err := c.s.ops.Setup.Init(c.ctx, first, in.FormerSecret)
+	if err := c.applied(receipt, err); err != nil {
 		return out, err
 	}
-	c.applied(receipt)
 	return adminv2.Initialized{KeyMade: made.MadeKey, KeyDeleted: made.KeyDeleted}, nil
 }

@@ -17,7 +17,7 @@ func inspectObject(c call) (out adminv2.InspectedObject, err error) {
 	if key == "" || len(key) > object.MaxKeyBytes {
 		return out, invalid(fmt.Sprintf("give a key, of at most %d bytes", object.MaxKeyBytes))
 	}
-	versions, err := c.s.ops.Objects().Inspect(c.ctx, id, key)
+	versions, err := c.s.ops.Objects.Inspect(c.ctx, id, key)
 	if err != nil {
 		return out, err
 	}

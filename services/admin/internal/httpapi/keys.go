@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"strings"
 
+	"hangar.example/hangar.git/services/admin/internal/ops/keys"
+	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
-
-	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/wire"
 )
 
 func listKeys(c call) ([]adminv2.KeyItem, error) {
@@ -79,8 +78,8 @@ func folderPolicy(v *control.View, f adminv2.KeyFolder) (json.RawMessage, error)
 	return policy.Folder{Part: policy.Part{Bucket: id.Long(), Prefix: f.Prefix}, Read: f.Read, Write: f.Write}.Policy(), nil
 }
 
-func parseKeyChange(v *control.View, k adminv2.KeyChange) (ops.KeyChange, error) {
-	c := ops.KeyChange{Name: k.Name, Expiration: k.Expiration, NeverExpires: k.NeverExpires}
+func parseKeyChange(v *control.View, k adminv2.KeyChange) (keys.KeyChange, error) {
+	c := keys.KeyChange{Name: k.Name, Expiration: k.Expiration, NeverExpires: k.NeverExpires}
 	allow, deny := k.Allow != nil && k.Allow.CreateBucket, k.Deny != nil && k.Deny.CreateBucket
 	if allow && deny {
 		return c, invalid("createBucket cannot be both allowed and denied")
@@ -118,11 +117,10 @@ func createKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 	if change.Name == nil {
 		change.Name = new("Unnamed key")
 	}
-	k, receipt, err := c.s.ops.CreateKey(c.ctx, change)
-	if err != nil {
+	k, receipt, err := c.s.ops.Keys.CreateKey(c.ctx, change)
+	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), true), nil
 }
 
@@ -137,11 +135,10 @@ func importKey(c call, in adminv2.KeyImport) (none adminv2.KeyInfo, _ error) {
 	if in.Name == nil {
 		in.Name = new("Imported key")
 	}
-	k, receipt, err := c.s.ops.ImportKey(c.ctx, in.AccessKeyID, in.SecretAccessKey, *in.Name, in.UnlessDeleted)
-	if err != nil {
+	k, receipt, err := c.s.ops.Keys.ImportKey(c.ctx, in.AccessKeyID, in.SecretAccessKey, *in.Name, in.UnlessDeleted)
+	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), false), nil
 }
 
@@ -151,11 +148,9 @@ func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 		return none, err
 	}
 	id := c.Query("id")
-	receipt, err := c.s.ops.UpdateKey(c.ctx, id, change)
-	if err != nil {
+	if err := c.applied(c.s.ops.Keys.UpdateKey(c.ctx, id, change)); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	v := c.s.ops.View()
 	k := v.Key(id)
 	if k == nil {
@@ -165,9 +160,5 @@ func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 }
 
 func deleteKey(c call, _ nothing) (nothing, error) {
-	receipt, err := c.s.ops.DeleteKey(c.ctx, c.Query("id"))
-	if err == nil {
-		c.applied(receipt)
-	}
-	return nothing{}, err
+	return nothing{}, c.applied(c.s.ops.Keys.DeleteKey(c.ctx, c.Query("id")))
 }

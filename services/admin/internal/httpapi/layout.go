@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -45,7 +45,7 @@ func updateClusterLayout(c call, in adminv2.LayoutUpdate) (none adminv2.ClusterL
 	if err := tooMany(len(in.Roles)); err != nil {
 		return none, err
 	}
-	changes := make([]ops.StagedRole, 0, len(in.Roles))
+	changes := make([]layouts.StagedRole, 0, len(in.Roles))
 	for _, r := range in.Roles {
 		change, err := parseRole(r)
 		if err != nil {
@@ -54,7 +54,7 @@ func updateClusterLayout(c call, in adminv2.LayoutUpdate) (none adminv2.ClusterL
 		changes = append(changes, change)
 	}
 	p := cmp.Or(in.Parameters, &adminv2.LayoutParameters{})
-	staged := ops.Parameters{Partitions: p.Partitions, Copies: p.Copies, MetaCopies: p.MetadataCopies}
+	staged := layouts.Parameters{Partitions: p.Partitions, Copies: p.Copies, MetaCopies: p.MetadataCopies}
 	if p.ZoneRedundancy != nil {
 		staged.ZoneRedundancy = new(int(*p.ZoneRedundancy))
 	}
@@ -63,25 +63,21 @@ func updateClusterLayout(c call, in adminv2.LayoutUpdate) (none adminv2.ClusterL
 			return none, err
 		}
 	}
-	if len(changes) > 0 || staged != (ops.Parameters{}) {
-		receipt, err := c.s.ops.Stage(c.ctx, changes, staged)
-		if err != nil {
+	if len(changes) > 0 || staged != (layouts.Parameters{}) {
+		if err := c.applied(c.s.ops.Layouts.Stage(c.ctx, changes, staged)); err != nil {
 			return none, err
 		}
-		c.applied(receipt)
 	}
 	if p.Consistency != "" { // last, when nothing is left to be refused: it holds at once
-		receipt, err := c.s.ops.SetConsistency(c.ctx, p.Consistency)
-		if err != nil {
+		if err := c.applied(c.s.ops.Layouts.SetConsistency(c.ctx, p.Consistency)); err != nil {
 			return none, err
 		}
-		c.applied(receipt)
 	}
 	return getClusterLayout(c)
 }
 
 // parseRole knows nodes by any id that is as long as it should be: they may come later.
-func parseRole(r adminv2.RoleChange) (none ops.StagedRole, _ error) {
+func parseRole(r adminv2.RoleChange) (none layouts.StagedRole, _ error) {
 	id := strings.ToLower(r.ID)
 	if node, err := object.ParseNodeID(id); err == nil {
 		id = node.Long()
@@ -90,11 +86,11 @@ func parseRole(r adminv2.RoleChange) (none ops.StagedRole, _ error) {
 	}
 	switch {
 	case r.Remove != nil && *r.Remove:
-		return ops.StagedRole{ID: id, Remove: true}, nil
+		return layouts.StagedRole{ID: id, Remove: true}, nil
 	case r.Remove != nil || r.Zone == nil:
 		return none, invalid("node " + r.ID + ": give a zone, or remove: true")
 	}
-	return ops.StagedRole{ID: id, Service: r.Service, Zone: *r.Zone, CapacityBytes: r.Capacity, Tags: r.Tags, Witness: r.Witness}, nil
+	return layouts.StagedRole{ID: id, Service: r.Service, Zone: *r.Zone, CapacityBytes: r.Capacity, Tags: r.Tags, Witness: r.Witness}, nil
 }
 
 func previewClusterLayoutChanges(c call, _ nothing) (adminv2.LayoutPreview, error) {
@@ -102,7 +98,7 @@ func previewClusterLayoutChanges(c call, _ nothing) (adminv2.LayoutPreview, erro
 	if err != nil || !(mbit >= 0 && mbit < 1e9) {
 		return adminv2.LayoutPreview{}, invalid("mbit has to be a number of Mbit/s")
 	}
-	p, err := c.s.ops.Preview(c.ctx, int64(mbit*1e6/8))
+	p, err := c.s.ops.Layouts.Preview(c.ctx, int64(mbit*1e6/8))
 	if err != nil {
 		if e := classify(err); e.status < 500 || e.code == "NotImplemented" {
 			return adminv2.LayoutPreview{Error: e.msg}, nil // that is what a preview is for
@@ -118,23 +114,20 @@ func applyClusterLayout(c call, in adminv2.AtVersion) (none adminv2.AppliedLayou
 	if err != nil {
 		return none, err
 	}
-	p, receipt, err := c.s.ops.Apply(c.ctx, version)
-	if err != nil {
+	p, receipt, err := c.s.ops.Layouts.Apply(c.ctx, version)
+	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return adminv2.AppliedLayout{Message: wire.NonNil(p.Message), Layout: presentLayout(c), Statistics: c.s.describeComputation(&p)}, nil
 }
 
-func (s *Server) describeComputation(p *ops.LayoutPlan) *adminv2.LayoutStatistics {
+func (s *Server) describeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 	return wire.DescribeComputation(p, p.Layout.Blocks.Copies())
 }
 
 func revertClusterLayout(c call, _ nothing) (none adminv2.ClusterLayout, _ error) {
-	receipt, err := c.s.ops.Revert(c.ctx)
-	if err != nil {
+	if err := c.applied(c.s.ops.Layouts.Revert(c.ctx)); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return getClusterLayout(c)
 }

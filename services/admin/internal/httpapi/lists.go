@@ -119,7 +119,7 @@ func listBucketsInfo(c call) ([]adminv2.BucketInfo, error) {
 
 // count fills in the bucket's counters from the metadata service.
 func (s *Server) count(ctx context.Context, id object.BucketID, info *adminv2.BucketInfo) error {
-	u, err := s.ops.Usage(ctx, id)
+	u, err := s.ops.Reports.Usage(ctx, id)
 	if err != nil {
 		return err
 	}

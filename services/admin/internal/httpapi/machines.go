@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -12,26 +11,24 @@ func inviteMachine(c call, in adminv2.Invite) (adminv2.Invitation, error) {
 	if c.token != nil && !c.token.Allows("*") {
 		return adminv2.Invitation{}, accessDenied
 	}
-	line, err := c.s.ops.Invite(c.ctx, in.Addresses)
+	line, err := c.s.ops.Machines.Invite(c.ctx, in.Addresses)
 	return adminv2.Invitation{Line: line}, err
 }
 
 func listMachines(c call) (adminv2.Machines, error) {
-	all, err := c.s.ops.Machines(c.ctx, c.Query(ofMachine.Name))
+	all, err := c.s.ops.Machines.List(c.ctx, c.Query(ofMachine.Name))
 	if err != nil {
 		return adminv2.Machines{}, err
 	}
 	out := adminv2.Machines{Machines: make([]adminv2.Machine, 0, len(all))}
 	for _, m := range all {
-		out.Machines = append(out.Machines, wire.DescribeMachine(m))
+		out.Machines = append(out.Machines, m.Describe())
 	}
 	return out, nil
 }
 
 func removeMachine(c call, in adminv2.MachineRemoval) (adminv2.RemovedMachine, error) {
-	out, err := c.s.ops.RemoveMachine(c.ctx, ops.Removal{Machine: in.Machine, Lost: in.Lost, GiveUp: in.GiveUp})
-	if err != nil {
-		return adminv2.RemovedMachine{}, err
-	}
-	return adminv2.RemovedMachine{Machine: wire.DescribeMachine(out.Machine), Unheard: wire.NonNil(out.Unheard)}, nil
+	out, err := c.s.ops.Machines.RemoveMachine(c.ctx, in)
+	out.Unheard = wire.NonNil(out.Unheard)
+	return out, err
 }

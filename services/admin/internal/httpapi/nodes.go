@@ -19,14 +19,14 @@ import (
 // ask puts a question to the nodes that the request names. What several of one process
 // answer to one for self is one answer, that of this node.
 func ask[T any](c call, services []string, timeout time.Duration, do func(context.Context, nodeapi.Remote) (T, error)) (adminv2.PerNode[T], error) {
-	got, err := ops.Ask(c.ctx, c.s.ops, ops.Question{Nodes: c.Query("node"), Services: services, Timeout: timeout}, do)
+	got, err := ops.Ask(c.ctx, c.s.ops.Cluster, ops.Question{Nodes: c.Query("node"), Services: services, Timeout: timeout}, do)
 	if err != nil {
 		return adminv2.PerNode[T]{}, err
 	}
 	out := adminv2.PerNode[T]{Success: map[string]T{}, Error: map[string]string{}}
 	name := func(id object.NodeID) string {
 		if c.Query("node") == ops.ThisNode && !got.Elsewhere {
-			return c.s.ops.Self().Long()
+			return c.s.ops.Self.Long()
 		}
 		return id.Long()
 	}

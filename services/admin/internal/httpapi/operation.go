@@ -29,7 +29,9 @@ type operation struct {
 	// timeout bounds the whole request, maxBody its body.
 	timeout time.Duration
 	maxBody int
-	serve   func(call) (any, error)
+	// audited gives each request an audit entry, and auditsBody adds the request body to it.
+	audited, auditsBody bool
+	serve               func(call) (any, error)
 }
 
 // nothing is a body that is not there.
@@ -55,13 +57,13 @@ func write[In, Out any](name, tag, summary string, do func(call, In) (Out, error
 			Name: name, Method: http.MethodPost, Path: "/v2/" + name, Tag: tag, Summary: summary,
 			Parameters: params, In: typeOf[In](), Out: typeOf[Out](), Failures: failures(params),
 		},
-		timeout: requestTimeout, maxBody: maxBody,
+		timeout: requestTimeout, maxBody: maxBody, audited: true,
 		serve: func(c call) (any, error) {
 			in, err := body[In](c, s)
 			if err != nil {
 				return nil, err
 			}
-			c.auditBody(name, params, in)
+			c.recordBody(in)
 			return do(c, in)
 		},
 	}
@@ -95,6 +97,20 @@ func large(o operation) operation {
 	return o
 }
 
+// auditBody declares that the request body contains no secret, and adds it to the audit entry.
+// Otherwise the entry shows only the resulting changes of the control state.
+func auditBody(o operation) operation {
+	o.auditsBody = true
+	return o
+}
+
+// unaudited omits the audit entry of an operation that changes nothing, or that is a step of an
+// audited operation.
+func unaudited(o operation) operation {
+	o.audited = false
+	return o
+}
+
 func typeOf[T any]() reflect.Type {
 	if t := reflect.TypeFor[T](); t != reflect.TypeFor[nothing]() {
 		return t
@@ -122,15 +138,18 @@ type call struct {
 	token *catalog.Token
 	// maxBody is the most bytes that the body may have.
 	maxBody int
+	op      *operation
 	// entry is the request's entry in the audit log; nil if it has none.
 	entry *auditor.Request
 }
 
-// applied notes on the answer whether a change is applied everywhere.
-func (c call) applied(r ops.Receipt) {
-	if !r.Everywhere {
+// applied passes on the error of a change, and marks the response if the change succeeded but has
+// not reached every process yet.
+func (c call) applied(r ops.Receipt, err error) error {
+	if err == nil && !r.Everywhere {
 		c.Set(HeaderBarrier, "timeout")
 	}
+	return err
 }
 
 // handler serves one operation of the API: token, deadline, JSON, errors.
@@ -162,13 +181,13 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 		return err
 	}
 	if o.changesControl() {
-		if err := s.ops.CheckControl(ctx); err != nil {
+		if err := s.ops.Machines.CheckControl(ctx); err != nil {
 			return err
 		}
 	}
 	s.ops.Look(ctx)
 	ctx, entry := s.beginEntry(ctx, c, &o, token)
-	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, entry: entry})
+	answer, err := o.serve(call{Ctx: c, ctx: ctx, s: s, token: token, maxBody: o.maxBody, op: &o, entry: entry})
 	if endEntry(ctx, entry, err); err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/openapi"
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -64,7 +64,7 @@ func getReplicationStatus(c call) (adminv2.ReplicationStatuses, error) {
 	out := adminv2.ReplicationStatuses{Targets: []adminv2.ReplicationStatus{}}
 	checksEnd := time.Now().Add(targetCheckTimeout)
 	err := eachRemote(c, func(v *control.View, b *catalog.Bucket, r *catalog.Remote) error {
-		s, err := c.s.ops.CheckedRemoteStatus(c.ctx, b, r, checksEnd)
+		s, err := c.s.ops.Remotes.CheckedRemoteStatus(c.ctx, b, r, checksEnd)
 		out.Targets = append(out.Targets, wire.DescribeReplication(v, b, r, &s, c.s.ops.Now()))
 		return err
 	})
@@ -79,17 +79,16 @@ func setReplicationTarget(c call, in adminv2.ReplicationTargetChange) (none admi
 	if in.URL == "" && in.Name == "" {
 		return none, invalid("give the url of a target, or the name of a target that exists")
 	}
-	change := ops.RemoteChange{
+	change := remotes.RemoteChange{
 		URL: in.URL, Name: in.Name, Region: in.Region, KeyID: in.AccessKeyID, Secret: in.SecretAccessKey, Authority: in.Authority, Limit: in.Limit,
 	}
 	if r := in.Rule; r != nil {
 		change.Rule = &setting.ReplicationRule{Prefix: r.Prefix, Tags: r.Tags, OnlyNew: r.OnlyNew, Markers: r.Markers, Deletes: r.Deletes, StorageClass: r.StorageClass}
 	}
-	set, err := c.s.ops.SetRemote(c.ctx, id, change)
-	if err != nil {
+	set, err := c.s.ops.Remotes.SetRemote(c.ctx, id, change)
+	if err := c.applied(set.Receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(set.Receipt)
 	return adminv2.ReplicationTargetSet{
 		Target: wire.DescribeRemote(c.s.ops.View(), set.Bucket, set.Remote), Mode: string(set.Mode), SharedWith: set.SharedWith, Limitations: set.Limitations,
 	}, nil
@@ -100,11 +99,7 @@ func compareReplicationTarget(c call, in adminv2.ReplicationTargetName) (done ad
 	if err != nil {
 		return done, err
 	}
-	receipt, err := c.s.ops.CompareRemote(c.ctx, id, in.Name, ops.ComparisonOrder{Resolve: catalog.Resolution(in.Resolve), RestoredFrom: in.RestoredFrom})
-	if err == nil {
-		c.applied(receipt)
-	}
-	return done, err
+	return done, c.applied(c.s.ops.Remotes.CompareRemote(c.ctx, id, in.Name, remotes.ComparisonOrder{Resolve: catalog.Resolution(in.Resolve), RestoredFrom: in.RestoredFrom}))
 }
 
 func removeReplicationTarget(c call, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
@@ -112,9 +107,5 @@ func removeReplicationTarget(c call, in adminv2.ReplicationTargetName) (done adm
 	if err != nil {
 		return done, err
 	}
-	receipt, err := c.s.ops.RemoveRemote(c.ctx, id, in.Name, true)
-	if err == nil {
-		c.applied(receipt)
-	}
-	return done, err
+	return done, c.applied(c.s.ops.Remotes.RemoveRemote(c.ctx, id, in.Name, true))
 }

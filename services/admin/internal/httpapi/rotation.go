@@ -21,19 +21,17 @@ func renewKey(c call, in adminv2.KeyRenewal) (none adminv2.KeyInfo, _ error) {
 		}
 		keep = time.Duration(*s) * time.Second
 	}
-	k, receipt, err := c.s.ops.RenewKey(c.ctx, c.Query("id"), keep)
-	if err != nil {
+	k, receipt, err := c.s.ops.Keys.RenewKey(c.ctx, c.Query("id"), keep)
+	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), true), nil
 }
 
 func endOldSecret(c call, _ nothing) (none adminv2.KeyInfo, _ error) {
-	k, receipt, err := c.s.ops.EndOldSecret(c.ctx, c.Query("id"))
-	if err != nil {
+	k, receipt, err := c.s.ops.Keys.EndOldSecret(c.ctx, c.Query("id"))
+	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	c.applied(receipt)
 	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), false), nil
 }

@@ -64,45 +64,45 @@ func operations() []operation {
 		read("GetClusterStatus", tagCluster, "The nodes of the cluster and their roles.", getClusterStatus),
 		read("GetClusterStatistics", tagCluster, "What the cluster holds and how much room is left.", getClusterStatistics),
 		read("GetClusterHistory", tagCluster, "What the cluster served and held in the last day, and serves now. An extension.", getClusterHistory, ofZone, ofPlace),
-		write("SetZoneLimit", tagCluster, "Limits what background work sends to and from a zone; without a limit in it, ends that. GetClusterStatus tells the limits. An extension.", setZoneLimit),
-		write("PlanCluster", tagCluster, "What a cluster would hold and survive. It need not exist. An extension.", planCluster),
+		auditBody(write("SetZoneLimit", tagCluster, "Limits what background work sends to and from a zone; without a limit in it, ends that. GetClusterStatus tells the limits. An extension.", setZoneLimit)),
+		unaudited(write("PlanCluster", tagCluster, "What a cluster would hold and survive. It need not exist. An extension.", planCluster)),
 		write("InitCluster", tagCluster, "Gives a new cluster its first layout, access key and bucket. May be repeated: what is there, or was deleted, stays so. An extension.", initCluster),
-		write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes),
+		unaudited(write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes)),
 		write("InviteMachine", tagCluster, "Makes an invitation with which another machine joins the cluster. An extension.", inviteMachine),
 		read("ListMachines", tagCluster, "The machines that hangar join has made one cluster, or has added to separate processes. An extension.", listMachines, ofMachine),
-		slow(write("RemoveMachine", tagCluster, "Locks a machine out of the cluster, for good. An error while its data is needed, unless it is lost. An extension.", removeMachine)),
+		auditBody(slow(write("RemoveMachine", tagCluster, "Locks a machine out of the cluster, for good. An error while its data is needed, unless it is lost. An extension.", removeMachine))),
 
 		read("GetClusterLayout", tagLayout, "The layout in force and what is staged.", getClusterLayout),
 		read("GetClusterLayoutHistory", tagLayout, "The last versions of the layout.", getClusterLayoutHistory),
-		write("UpdateClusterLayout", tagLayout, "Stages changes of roles and parameters.", updateClusterLayout),
-		write("PreviewClusterLayoutChanges", tagLayout, "What applying the staged changes would do.", previewClusterLayoutChanges, atMbit),
-		write("ApplyClusterLayout", tagLayout, "Applies the staged changes. An error when the version is not the next one.", applyClusterLayout),
+		auditBody(write("UpdateClusterLayout", tagLayout, "Stages changes of roles and parameters.", updateClusterLayout)),
+		unaudited(write("PreviewClusterLayoutChanges", tagLayout, "What applying the staged changes would do.", previewClusterLayoutChanges, atMbit)),
+		auditBody(write("ApplyClusterLayout", tagLayout, "Applies the staged changes. An error when the version is not the next one.", applyClusterLayout)),
 		write("RevertClusterLayout", tagLayout, "Drops the staged changes.", revertClusterLayout),
-		write("ClusterLayoutSkipDeadNodes", tagLayout, "Lets a change go on without nodes that are down.", clusterLayoutSkipDeadNodes),
-		write("AbortClusterLayoutChange", tagLayout, "Takes the change under way back. An extension.", abortClusterLayoutChange),
+		auditBody(write("ClusterLayoutSkipDeadNodes", tagLayout, "Lets a change go on without nodes that are down.", clusterLayoutSkipDeadNodes)),
+		auditBody(write("AbortClusterLayoutChange", tagLayout, "Takes the change under way back. An extension.", abortClusterLayoutChange)),
 
 		read("GetNodeInfo", tagNode, "What programs nodes run.", getNodeInfo, nodeParam),
 		read("GetNodeStatistics", tagNode, "How nodes are doing.", getNodeStatistics, nodeParam),
 		slow(write("CreateMetadataSnapshot", tagNode, "Has nodes keep a copy of their metadata.", createMetadataSnapshot, nodeParam)),
-		write("LaunchRepairOperation", tagNode, "Begins a repair in the background.", launchRepairOperation, nodeParam),
+		auditBody(write("LaunchRepairOperation", tagNode, "Begins a repair in the background.", launchRepairOperation, nodeParam)),
 
-		write("ListWorkers", tagWorker, "The background work of nodes.", listWorkers, nodeParam),
-		write("GetWorkerInfo", tagWorker, "One piece of background work.", getWorkerInfo, nodeParam),
-		write("GetWorkerVariable", tagWorker, "Settings of background work.", getWorkerVariable, nodeParam),
-		write("SetWorkerVariable", tagWorker, "Changes a setting of background work, durably.", setWorkerVariable, nodeParam),
+		unaudited(write("ListWorkers", tagWorker, "The background work of nodes.", listWorkers, nodeParam)),
+		unaudited(write("GetWorkerInfo", tagWorker, "One piece of background work.", getWorkerInfo, nodeParam)),
+		unaudited(write("GetWorkerVariable", tagWorker, "Settings of background work.", getWorkerVariable, nodeParam)),
+		auditBody(write("SetWorkerVariable", tagWorker, "Changes a setting of background work, durably.", setWorkerVariable, nodeParam)),
 
 		read("ListBlockErrors", tagBlock, "Blocks that could not be brought to where they belong.", listBlockErrors, nodeParam),
-		write("GetBlockInfo", tagBlock, "Who refers to a block.", getBlockInfo, nodeParam),
-		write("RetryBlockResync", tagBlock, "Tries failed blocks again now.", retryBlockResync, nodeParam),
-		slow(write("PurgeBlocks", tagBlock, "Gives blocks up for lost: deletes every object that needs one. There is no way back.", purgeBlocks, nodeParam)),
+		unaudited(write("GetBlockInfo", tagBlock, "Who refers to a block.", getBlockInfo, nodeParam)),
+		auditBody(write("RetryBlockResync", tagBlock, "Tries failed blocks again now.", retryBlockResync, nodeParam)),
+		auditBody(slow(write("PurgeBlocks", tagBlock, "Gives blocks up for lost: deletes every object that needs one. There is no way back.", purgeBlocks, nodeParam))),
 
 		newest(read("ListKeys", tagKey, "All access keys.", listKeys, fromOffset, toLimit)),
 		newest(read("ListKeysInfo", tagKey, "All access keys, with their rights.", listKeysInfo, fromOffset, toLimit, onlyIDs)),
 		newest(read("GetKeyInfo", tagKey, "One access key.", getKeyInfo, findByID, findByName, withSecret)),
-		write("CreateKey", tagKey, "Makes an access key. The only other answers with a secret are RenewKey's, and GetKeyInfo's that ask for it.", createKey),
+		auditBody(write("CreateKey", tagKey, "Makes an access key. The only other answers with a secret are RenewKey's, and GetKeyInfo's that ask for it.", createKey)),
 		write("ImportKey", tagKey, "Makes an access key with an id and a secret from elsewhere.", importKey),
 		slow(large(write("ImportUsers", tagKey, "Creates the policies, groups, users and service accounts of a MinIO. Changes nothing that exists. An extension.", importUsers))),
-		write("UpdateKey", tagKey, "Changes an access key.", updateKey, idParam),
+		auditBody(write("UpdateKey", tagKey, "Changes an access key.", updateKey, idParam)),
 		write("RenewKey", tagKey, "Gives an access key a new secret, and answers it. The old one stays valid for a time. An extension.", renewKey, idParam),
 		write("EndOldSecret", tagKey, "Ends the secret that an access key had before it was renewed. An extension.", endOldSecret, idParam),
 		write("DeleteKey", tagKey, "Deletes an access key and its rights.", deleteKey, idParam),
@@ -110,37 +110,46 @@ func operations() []operation {
 		newest(read("ListBuckets", tagBucket, "All buckets.", listBuckets, fromOffset, toLimit)),
 		slow(newest(read("ListBucketsInfo", tagBucket, "All buckets, with what they hold and how they are set up.", listBucketsInfo, fromOffset, toLimit, onlyIDs))),
 		newest(read("GetBucketInfo", tagBucket, "One bucket.", getBucketInfo, findByID, findByAlias, findByName)),
-		write("CreateBucket", tagBucket, "Makes a bucket.", createBucket),
-		write("UpdateBucket", tagBucket, "Changes settings of a bucket.", updateBucket, idParam),
+		auditBody(write("CreateBucket", tagBucket, "Makes a bucket.", createBucket)),
+		auditBody(write("UpdateBucket", tagBucket, "Changes settings of a bucket.", updateBucket, idParam)),
 		write("DeleteBucket", tagBucket, "Deletes a bucket, which must be empty, and its names.", deleteBucket, idParam),
-		slow(write("CleanupIncompleteUploads", tagBucket, "Throws old unfinished uploads away.", cleanupIncompleteUploads)),
+		auditBody(slow(write("CleanupIncompleteUploads", tagBucket, "Throws old unfinished uploads away.", cleanupIncompleteUploads))),
 		read("InspectObject", tagBucket, "What is stored of an object.", inspectObject, inBucket, ofKey),
 		read("ListObjectVersions", tagBucket, "The versions of an object, newest first.", listObjectVersions, inBucket, ofKey, afterVersion),
 		read("ListDeletedObjects", tagBucket, "Objects that were deleted and can be restored. A page may be empty although others follow.", listDeletedObjects, inBucket, ofPrefix, afterKey),
-		write("RestoreObjects", tagBucket, "Brings deleted objects back as they were before.", restoreObjects),
+		auditBody(write("RestoreObjects", tagBucket, "Brings deleted objects back as they were before.", restoreObjects)),
 
-		write("AddBucketAlias", tagAlias, "Gives a bucket a name: a global one, or one that a key alone knows.", addBucketAlias),
-		write("RemoveBucketAlias", tagAlias, "Takes a name from a bucket.", removeBucketAlias),
-		write("AllowBucketKey", tagRights, "Gives a key the rights that are true; others stay.", allowBucketKey),
-		write("DenyBucketKey", tagRights, "Takes the rights that are true from a key; others stay.", denyBucketKey),
+		auditBody(write("AddBucketAlias", tagAlias, "Gives a bucket a name: a global one, or one that a key alone knows.", addBucketAlias)),
+		auditBody(write("RemoveBucketAlias", tagAlias, "Takes a name from a bucket.", removeBucketAlias)),
+		auditBody(write("AllowBucketKey", tagRights, "Gives a key the rights that are true; others stay.", allowBucketKey)),
+		auditBody(write("DenyBucketKey", tagRights, "Takes the rights that are true from a key; others stay.", denyBucketKey)),
 
 		newest(read("ListAdminTokens", tagToken, "All admin tokens, those of the configuration included.", listAdminTokens)),
 		newest(read("GetAdminTokenInfo", tagToken, "One admin token.", getAdminTokenInfo, findByID, findByName)),
 		read("GetCurrentAdminTokenInfo", tagToken, "The token of the request.", getCurrentAdminTokenInfo),
-		write("CreateAdminToken", tagToken, "Makes an admin token. Its secret is in this answer and nowhere else.", createAdminToken),
-		write("UpdateAdminToken", tagToken, "Changes an admin token.", updateAdminToken, idParam),
+		auditBody(write("CreateAdminToken", tagToken, "Makes an admin token. Its secret is in this answer and nowhere else.", createAdminToken)),
+		auditBody(write("UpdateAdminToken", tagToken, "Changes an admin token.", updateAdminToken, idParam)),
 		write("CreateConsoleLink", tagToken, "Makes a link that signs in at the console once, with all rights, within an hour. An extension.", createConsoleLink),
 		write("DeleteAdminToken", tagToken, "Revokes an admin token.", deleteAdminToken, idParam),
 
 		write("ExportControlRecords", tagBackup, "Buckets, names, keys with their secrets, admin tokens: as they are stored. These operations are what hangar backup and hangar restore are made of; extensions.", exportControlRecords),
 		large(write("ImportControlRecords", tagBackup, "Takes such records over; what is there stays.", importControlRecords)),
-		write("ExportRowHeads", tagBackup, "Lists the rows of a table of a bucket behind one.", exportRowHeads),
-		large(write("ExportRows", tagBackup, "Reads rows.", exportRows)),
+		unaudited(write("ExportRowHeads", tagBackup, "Lists the rows of a table of a bucket behind one.", exportRowHeads)),
+		unaudited(large(write("ExportRows", tagBackup, "Reads rows.", exportRows))),
 		large(write("ImportRows", tagBackup, "Writes rows, past quotas and rights. What they refer to must be there.", importRows)),
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
-		large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...)),
-		write("ReferenceBlocks", tagBackup, "Keeps blocks for an object too, if all of them are there.", referenceBlocks),
+		unaudited(large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...))),
+		unaudited(write("ReferenceBlocks", tagBackup, "Keeps blocks for an object too, if all of them are there.", referenceBlocks)),
 	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations())
+}
+
+// Methods returns the HTTP method of each operation, by name.
+func Methods() map[string]string {
+	all := map[string]string{}
+	for _, o := range operations() {
+		all[o.Name] = o.Method
+	}
+	return all
 }
 
 // special are the operations outside of /v2/.
@@ -199,7 +208,6 @@ func (s *Server) routes() {
 	all := operations()
 	s.routesOfVersion1(all)
 	for _, o := range all {
-		s.names[o.Name] = true
 		s.app.Add(o.Method, o.Path, s.handler(o))
 		s.app.All(o.Path, s.handler(without(o.Name, invalid("this operation wants another HTTP method"))))
 	}

@@ -13,20 +13,14 @@ func sealOperations() []operation {
 	}
 }
 
-func getSealStatus(c call) (adminv2.SealStatus, error) { return c.s.ops.Seals().Status(c.ctx) }
+func getSealStatus(c call) (adminv2.SealStatus, error) { return c.s.ops.Seals.Status(c.ctx) }
 
 func changeSealKey(c call, in adminv2.SealKeyChange) (adminv2.Done, error) {
-	r, err := c.s.ops.ChangeSealKey(c.ctx, in)
-	if err == nil {
-		c.applied(r)
-	}
-	return adminv2.Done{}, err
+	rev, err := c.s.ops.Seals.ChangeKey(c.ctx, in)
+	return adminv2.Done{}, c.applied(c.s.ops.Done(c.ctx, rev, err))
 }
 
 func steerSealing(c call, in adminv2.SealingChange) (adminv2.Done, error) {
-	r, err := c.s.ops.SteerSealing(c.ctx, in)
-	if err == nil {
-		c.applied(r)
-	}
-	return adminv2.Done{}, err
+	rev, err := c.s.ops.Seals.Steer(c.ctx, in)
+	return adminv2.Done{}, c.applied(c.s.ops.Done(c.ctx, rev, err))
 }

@@ -5,15 +5,14 @@
 package httpapi
 
 import (
-	"fmt"
-	"maps"
-	"slices"
-
 	"context"
 	"crypto/sha256"
+	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +23,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"hangar.example/hangar.git/services/admin/internal/auditor"
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/controlplane"
+	"hangar.example/hangar.git/services/admin/internal/ops/problems"
+	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/httpdeadline"
@@ -55,9 +56,9 @@ const HeaderUsage = "X-Hangar-Usage"
 
 // Options are what a Server is made from.
 type Options struct {
-	Ops *ops.Ops
+	Ops *controlplane.Plane
 	// Day remembers the last day; required.
-	Day *ops.Recorder
+	Day *reports.Recorder
 	// Auditor records changes; nil: nobody does. Proxies are believed about who asks.
 	Auditor *auditor.Auditor
 	Proxies config.Networks
@@ -80,8 +81,8 @@ type Options struct {
 // Server is the HTTP server of the Admin API.
 type Server struct {
 	app          *fiber.App
-	ops          *ops.Ops
-	day          *ops.Recorder
+	ops          *controlplane.Plane
+	day          *reports.Recorder
 	auditor      *auditor.Auditor
 	proxies      config.Networks
 	adminToken   [32]byte // SHA-256, so that comparing leaks no length
@@ -91,7 +92,7 @@ type Server struct {
 	publicS3     string
 	tickets      tickets
 	transfers    transfers
-	names        map[string]bool // of the operations
+	methods      map[string]string // see Methods
 	log          *slog.Logger
 	requests     *prometheus.CounterVec
 	seconds      *prometheus.HistogramVec
@@ -100,7 +101,7 @@ type Server struct {
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
-	s := &Server{ops: o.Ops, day: o.Day, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), names: map[string]bool{}, log: o.Log}
+	s := &Server{ops: o.Ops, day: o.Day, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: o.Log}
 	if s.log == nil {
 		s.log = slog.Default()
 	}
@@ -194,11 +195,11 @@ func (s *Server) health(c *fiber.Ctx) error {
 		}
 	}
 	switch {
-	case h.Status == ops.Healthy:
+	case h.Status == problems.Healthy:
 		return c.SendString("Hangar is fully operational\n" + lines(h.Warnings))
-	case h.Status == ops.Degraded && len(h.Wrong) > 0:
+	case h.Status == problems.Degraded && len(h.Wrong) > 0:
 		return c.SendString("Hangar serves requests, but something is wrong\n" + lines(append(h.Wrong, h.Warnings...)))
-	case h.Status == ops.Degraded:
+	case h.Status == problems.Degraded:
 		return c.SendString("Hangar serves requests, but some storage nodes are down or take no writes: see /v2/GetClusterHealth\n")
 	case h.Readable: // a balancer that turned away would take reads away too
 		return c.SendString(readOnly(h.Reasons))

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -14,18 +13,17 @@ import (
 // scopeWords are what a scope may name besides the operations under /v2/.
 var scopeWords = []string{"*", scopeMetrics, "Health", "CheckDomain", catalog.ScopeReadObjects, catalog.ScopeWriteObjects, catalog.ScopeManageObjectLock}
 
-// parseTokenChange knows the operations that a scope may name.
-func parseTokenChange(c call, t adminv2.TokenChange) (change ops.TokenChange, _ error) {
-	change = ops.TokenChange{Name: t.Name, Expiration: t.Expiration, NeverExpires: t.NeverExpires, Scope: t.Scope}
-	if t.Scope == nil {
-		return change, nil
+// checkScope refuses a scope that names an unknown operation.
+func checkScope(c call, scope *[]string) error {
+	if scope == nil {
+		return nil
 	}
-	for _, name := range *t.Scope {
-		if !c.s.names[name] && !slices.Contains(scopeWords, name) {
-			return change, invalid("scope: there is no operation with this name: " + name)
+	for _, name := range *scope {
+		if c.s.methods[name] == "" && !slices.Contains(scopeWords, name) {
+			return invalid("scope: there is no operation with this name: " + name)
 		}
 	}
-	return change, nil
+	return nil
 }
 
 // The tokens of the configuration.
@@ -88,35 +86,27 @@ func getCurrentAdminTokenInfo(c call) (adminv2.TokenInfo, error) {
 }
 
 func createAdminToken(c call, in adminv2.TokenChange) (made adminv2.NewToken, err error) {
-	change, err := parseTokenChange(c, in)
-	if err != nil {
+	if err := checkScope(c, in.Scope); err != nil {
 		return made, err
 	}
-	secret, t, receipt, err := c.s.ops.CreateToken(c.ctx, c.token, change)
-	if err != nil {
+	secret, t, receipt, err := c.s.ops.Keys.CreateToken(c.ctx, c.token, in)
+	if err := c.applied(receipt, err); err != nil {
 		return made, err
 	}
-	c.applied(receipt)
 	return adminv2.NewToken{TokenInfo: wire.DescribeToken(t, c.s.ops.Now()), SecretToken: secret}, nil
 }
 
 func updateAdminToken(c call, in adminv2.TokenChange) (info adminv2.TokenInfo, err error) {
-	change, err := parseTokenChange(c, in)
-	if err != nil {
+	if err := checkScope(c, in.Scope); err != nil {
 		return info, err
 	}
-	t, receipt, err := c.s.ops.UpdateToken(c.ctx, c.token, c.Query("id"), change)
-	if err != nil {
+	t, receipt, err := c.s.ops.Keys.UpdateToken(c.ctx, c.token, c.Query("id"), in)
+	if err := c.applied(receipt, err); err != nil {
 		return info, err
 	}
-	c.applied(receipt)
 	return wire.DescribeToken(t, c.s.ops.Now()), nil
 }
 
 func deleteAdminToken(c call, _ nothing) (nothing, error) {
-	receipt, err := c.s.ops.DeleteToken(c.ctx, c.Query("id"))
-	if err == nil {
-		c.applied(receipt)
-	}
-	return nothing{}, err
+	return nothing{}, c.applied(c.s.ops.Keys.DeleteToken(c.ctx, c.Query("id")))
 }

@@ -12,8 +12,8 @@ func listDeletedObjects(c call) (out adminv2.DeletedObjects, err error) {
 	if err != nil {
 		return out, err
 	}
-	found, next, err := c.s.ops.Objects().ListDeleted(c.ctx, id, c.Query("prefix"), c.Query("after"))
-	return wire.DescribeDeleted(found, next), err
+	found, next, err := c.s.ops.Objects.ListDeleted(c.ctx, id, c.Query("prefix"), c.Query("after"))
+	return adminv2.DeletedObjects{Objects: wire.NonNil(found), Next: next}, err
 }
 
 func listObjectVersions(c call) (out adminv2.Versions, err error) {
@@ -21,7 +21,7 @@ func listObjectVersions(c call) (out adminv2.Versions, err error) {
 	if err != nil {
 		return out, err
 	}
-	all, more, err := c.s.ops.Objects().ListVersions(c.ctx, id, c.Query("key"), c.Query("after"))
+	all, more, err := c.s.ops.Objects.ListVersions(c.ctx, id, c.Query("key"), c.Query("after"))
 	return wire.DescribeVersions(all, more), err
 }
 
@@ -36,6 +36,6 @@ func restoreObjects(c call, in adminv2.Restoration) (out adminv2.Restored, err e
 	if err != nil {
 		return out, err
 	}
-	restored, err := c.s.ops.Objects().Undelete(c.ctx, id, in.Keys)
+	restored, err := c.s.ops.Objects.Undelete(c.ctx, id, in.Keys)
 	return adminv2.Restored{Keys: append([]string{}, restored...)}, err
 }

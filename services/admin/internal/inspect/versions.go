@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -18,21 +18,13 @@ import (
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// DeletedObject is an object whose latest version is a delete marker, and which has older versions.
-type DeletedObject struct {
-	Key     string
-	Deleted time.Time
-	// Versions and Bytes are the number and total size of the older versions.
-	Versions, Bytes int64
-}
-
 // maxScansPerPage bounds the pages of rows that one call of ListDeleted scans.
 const maxScansPerPage = 20
 
 // ListDeleted lists the deleted objects of a versioned bucket after the given key. It also returns
 // the cursor for the next call, which is "" at the end. A page may be empty although more pages
 // follow.
-func (o *Objects) ListDeleted(ctx context.Context, bucket object.BucketID, prefix, after string) (found []DeletedObject, next string, err error) {
+func (o *Objects) ListDeleted(ctx context.Context, bucket object.BucketID, prefix, after string) (found []adminv2.DeletedObject, next string, err error) {
 	if err := o.checkBucket(ctx, bucket); err != nil {
 		return nil, "", err
 	}
@@ -62,7 +54,7 @@ func (o *Objects) ListDeleted(ctx context.Context, bucket object.BucketID, prefi
 				}
 			}
 			if some {
-				found = append(found, DeletedObject{Key: e.Key, Deleted: marker.Modified, Versions: past.Count - 1, Bytes: past.Bytes})
+				found = append(found, adminv2.DeletedObject{Key: e.Key, Deleted: marker.Modified, Versions: past.Count - 1, Bytes: past.Bytes})
 			}
 		}
 		if !page.More {

@@ -59,7 +59,7 @@ func (c *call) parseLimit(text json.RawMessage) (*policy.Document, error) {
 	if text = bytes.TrimSpace(text); len(text) == 0 || string(text) == "null" || json.Unmarshal(text, &some) == nil && some.Statement == nil {
 		return nil, nil
 	}
-	return c.Ops.IAM().ReadPolicy(c.ctx, text)
+	return c.Ops.IAM.ReadPolicy(c.ctx, text)
 }
 
 // maxOwnAccounts bounds the service accounts that a user without administrative permissions can
@@ -124,7 +124,7 @@ func addAccount(c *call) (any, error) {
 	if err := c.checkAccountSize(set); err != nil {
 		return nil, err
 	}
-	k, err := c.Ops.IAM().CreateServiceAccount(c.ctx, in.TargetUser, in.AccessKey, set)
+	k, err := c.Ops.IAM.CreateServiceAccount(c.ctx, in.TargetUser, in.AccessKey, set)
 	if err != nil {
 		return nil, err
 	}
@@ -176,7 +176,7 @@ func updateAccount(c *call) (any, error) {
 	if err := c.checkAccountSize(set); err != nil {
 		return nil, err
 	}
-	return noContent{}, c.Ops.IAM().UpdateServiceAccount(c.ctx, c.arg("accessKey"), set)
+	return noContent{}, c.Ops.IAM.UpdateServiceAccount(c.ctx, c.arg("accessKey"), set)
 }
 
 func accountInfo(c *call) (any, error) {
@@ -199,7 +199,7 @@ func deleteAccount(c *call) (any, error) {
 	if err != nil {
 		return nil, errNothingToDelete
 	}
-	_, err = c.Ops.DeleteKey(c.ctx, k.ID)
+	_, err = c.Ops.Keys.DeleteKey(c.ctx, k.ID)
 	return noContent{}, err
 }
 

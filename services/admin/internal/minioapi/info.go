@@ -59,7 +59,7 @@ func info(c *call) (any, error) {
 	c.Ops.Look(c.ctx)
 	ctx, cancel := context.WithTimeout(c.ctx, countTimeout)
 	defer cancel()
-	counted := c.Ops.Statistics(ctx)
+	counted := c.Ops.Reports.Statistics(ctx)
 	out := struct {
 		Mode         string   `json:"mode"`
 		Region       string   `json:"region"`
@@ -88,7 +88,7 @@ func (c *call) targetARNs() (arns []string) {
 	if region == "us-east-1" {
 		region = ""
 	}
-	for _, target := range c.Ops.Targets(c.ctx) {
+	for _, target := range c.Ops.Notifications.Targets(c.ctx) {
 		kind, name, _ := strings.Cut(target, ":")
 		arns = append(arns, "arn:minio:sqs:"+region+":"+name+":"+kind)
 	}
@@ -180,7 +180,7 @@ func usage(c *call) (any, error) {
 		Buckets      map[string]used `json:"bucketsUsageInfo"`
 	}{LastUpdate: c.Ops.Now().UTC(), Buckets: map[string]used{}}
 	for _, id := range c.view.BucketIDs() {
-		u, err := c.Ops.Usage(c.ctx, id)
+		u, err := c.Ops.Reports.Usage(c.ctx, id)
 		if err != nil {
 			return nil, fault.Wrap(fault.Unavailable, err, "the buckets could not be counted")
 		}

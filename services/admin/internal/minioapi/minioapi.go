@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -17,7 +17,7 @@ import (
 )
 
 // API implements adminapi.Management.
-type API struct{ Ops *ops.Ops }
+type API struct{ Ops *controlplane.Plane }
 
 var _ adminapi.Management = API{}
 

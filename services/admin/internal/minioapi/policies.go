@@ -14,23 +14,23 @@ import (
 )
 
 func addPolicy(c *call) (any, error) {
-	_, err := c.Ops.IAM().ReadPolicy(c.ctx, c.in.Body)
+	_, err := c.Ops.IAM.ReadPolicy(c.ctx, c.in.Body)
 	if err == nil {
-		err = c.Ops.IAM().SetPolicy(c.ctx, c.arg("name"), c.in.Body)
+		err = c.Ops.IAM.SetPolicy(c.ctx, c.arg("name"), c.in.Body)
 	}
 	return nil, err
 }
 
 func listPolicies(c *call) (any, error) {
 	all := map[string]json.RawMessage{}
-	for name, p := range c.Ops.IAM().NamedPolicies() {
+	for name, p := range c.Ops.IAM.NamedPolicies() {
 		all[name] = p.Text
 	}
 	return all, nil
 }
 
 func (c *call) policy(name string) (*catalog.NamedPolicy, error) {
-	p := c.Ops.IAM().NamedPolicies()[name]
+	p := c.Ops.IAM.NamedPolicies()[name]
 	if p == nil {
 		return nil, fault.Wrap(fault.NotFound, catalog.ErrNoSuchPolicy, "%q", name)
 	}
@@ -55,7 +55,7 @@ func policyInfo(c *call) (any, error) {
 }
 
 func removePolicy(c *call) (any, error) {
-	err := c.Ops.IAM().DeletePolicy(c.ctx, c.arg("name"))
+	err := c.Ops.IAM.DeletePolicy(c.ctx, c.arg("name"))
 	if errors.Is(err, catalog.ErrNoSuchPolicy) {
 		return nil, nil // as in MinIO, removing a missing policy succeeds
 	}
@@ -70,9 +70,9 @@ func (c *call) setPolicies(name string, group bool, change func([]string) []stri
 		return slices.Compact(after)
 	}
 	if !group {
-		return c.Ops.IAM().AttachTo(c.ctx, name, known)
+		return c.Ops.IAM.AttachTo(c.ctx, name, known)
 	}
-	return c.Ops.IAM().UpdateGroup(c.ctx, name, false, func(g *catalog.Group) error {
+	return c.Ops.IAM.UpdateGroup(c.ctx, name, false, func(g *catalog.Group) error {
 		g.Policies = known(g.Policies)
 		return nil
 	})
@@ -150,7 +150,7 @@ func policyEntities(c *call) (any, error) {
 	}{Timestamp: c.Ops.Now().UTC()}
 	users, groups, policies := c.in.Query["user"], c.in.Query["group"], c.in.Query["policy"]
 	if len(users)+len(groups)+len(policies) == 0 {
-		policies = slices.Sorted(maps.Keys(c.Ops.IAM().NamedPolicies()))
+		policies = slices.Sorted(maps.Keys(c.Ops.IAM.NamedPolicies()))
 	}
 	all := c.view.Groups()
 	for _, name := range users {

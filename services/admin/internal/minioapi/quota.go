@@ -45,7 +45,7 @@ func setQuota(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	_, err = c.Ops.Set(c.ctx, b.ID, []setting.Change{change})
+	_, err = c.Ops.Buckets.Set(c.ctx, b.ID, []setting.Change{change})
 	return nil, err
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -50,7 +50,7 @@ func setRemoteTarget(c *call) (any, error) {
 	if in.Secure {
 		at.Scheme = "https"
 	}
-	change := ops.RemoteChange{URL: at.String(), Region: in.Region}
+	change := remotes.RemoteChange{URL: at.String(), Region: in.Region}
 	if in.Credentials.SecretKey != "" { // an update sends the target back as it was listed, without its secret
 		change.KeyID, change.Secret = in.Credentials.AccessKey, in.Credentials.SecretKey
 	}
@@ -59,7 +59,7 @@ func setRemoteTarget(c *call) (any, error) {
 	} else if c.in.Query.Has("bandwidth") {
 		change.Limit = &allowance.Line{}
 	}
-	set, err := c.Ops.SetRemote(c.ctx, b.ID, change)
+	set, err := c.Ops.Remotes.SetRemote(c.ctx, b.ID, change)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func listRemoteTargets(c *call) (any, error) {
 	all := []remoteTarget{}
 	for i := range b.Remotes {
 		r := &b.Remotes[i]
-		route, err := c.Ops.Route(b, r)
+		route, err := c.Ops.Remotes.Route(b, r)
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +106,7 @@ func removeRemoteTarget(c *call) (any, error) {
 	}
 	// mc asks to remove the replication target after each rule that it removes. A target that still
 	// has other rules is kept.
-	if _, err = c.Ops.RemoveRemote(c.ctx, b.ID, r.ID, false); fault.Is(err, fault.Conflict) {
+	if _, err = c.Ops.Remotes.RemoveRemote(c.ctx, b.ID, r.ID, false); fault.Is(err, fault.Conflict) {
 		err = nil
 	}
 	return noContent{}, err

@@ -81,7 +81,7 @@ func addUser(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	if err := c.Ops.IAM().SetUser(c.ctx, c.arg("accessKey"), in.SecretKey, !use); err != nil || in.Policy == "" {
+	if err := c.Ops.IAM.SetUser(c.ctx, c.arg("accessKey"), in.SecretKey, !use); err != nil || in.Policy == "" {
 		return nil, err
 	}
 	return nil, c.setPolicies(c.arg("accessKey"), false, func([]string) []string { return strings.Split(in.Policy, ",") })
@@ -92,12 +92,12 @@ func setUserStatus(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, c.Ops.IAM().DisableUser(c.ctx, c.arg("accessKey"), !use)
+	return nil, c.Ops.IAM.DisableUser(c.ctx, c.arg("accessKey"), !use)
 }
 
 func removeUser(c *call) (any, error) {
 	if c.arg("accessKey") == c.caller.ID && !c.caller.IsOwner() {
 		return nil, fault.New(fault.Denied, "users cannot remove themselves")
 	}
-	return nil, c.Ops.IAM().DeleteUser(c.ctx, c.arg("accessKey"))
+	return nil, c.Ops.IAM.DeleteUser(c.ctx, c.arg("accessKey"))
 }

@@ -14,19 +14,19 @@ import (
 const maxGatewayAttempts = 3
 
 // UseGateway makes DialGateway connect to e and no other gateway.
-func (o *Ops) UseGateway(e forward.Endpoint) { o.ownGateway.Store(&e) }
+func (o *Cluster) UseGateway(e forward.Endpoint) { o.ownGateway.Store(&e) }
 
 // DialGateway connects to a gateway for one request of the console. Errors: Unavailable.
-func (o *Ops) DialGateway(ctx context.Context) (*forward.Conn, error) {
+func (o *Cluster) DialGateway(ctx context.Context) (*forward.Conn, error) {
 	conn, err := o.dialKnownGateway(ctx)
 	if err != nil { // the list of nodes may be a minute old
-		o.fleet.Look(ctx)
+		o.Fleet.Look(ctx)
 		conn, err = o.dialKnownGateway(ctx)
 	}
 	return conn, err
 }
 
-func (o *Ops) dialKnownGateway(ctx context.Context) (conn *forward.Conn, err error) {
+func (o *Cluster) dialKnownGateway(ctx context.Context) (conn *forward.Conn, err error) {
 	all := o.gatewayEndpoints()
 	if len(all) == 0 {
 		return nil, fault.New(fault.Unavailable, "no gateway is available for the console: start one, or upgrade the gateways to the version of the admin service")
@@ -41,12 +41,12 @@ func (o *Ops) dialKnownGateway(ctx context.Context) (conn *forward.Conn, err err
 
 // gatewayEndpoints lists the running gateways, ordered by zone (the local zone first), then by
 // start time (newest first).
-func (o *Ops) gatewayEndpoints() (all []forward.Endpoint) {
+func (o *Cluster) gatewayEndpoints() (all []forward.Endpoint) {
 	if own := o.ownGateway.Load(); own != nil {
 		return []forward.Endpoint{*own}
 	}
 	nodes, zone := o.Nodes(), ""
-	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == o.self }); i >= 0 {
+	if i := slices.IndexFunc(nodes, func(n Node) bool { return n.ID == o.Self }); i >= 0 {
 		zone = nodes[i].Zone
 	}
 	distance := func(n Node) int {
@@ -67,13 +67,13 @@ func (o *Ops) gatewayEndpoints() (all []forward.Endpoint) {
 
 // EnsureFileToken returns once this process's copy of the control state has the admin token with
 // catalog.FileTokenID.
-func (o *Ops) EnsureFileToken(ctx context.Context) error {
-	rev, err := o.store.CreateFileToken(ctx)
+func (o *Cluster) EnsureFileToken(ctx context.Context) error {
+	rev, err := o.Store.CreateFileToken(ctx)
 	if fault.Is(err, fault.AlreadyExists) {
 		return o.Fresh(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	return o.mirror.WaitRevision(ctx, rev) // a gateway that is behind catches up before it refuses a key
+	return o.Mirror.WaitRevision(ctx, rev) // a gateway that is behind catches up before it refuses a key
 }

@@ -16,7 +16,7 @@ import (
 // Laggards returns sorted descriptions of the processes that block the feature level l: running
 // processes that are too old, and offline storage nodes of the layout that are not known to support
 // the level.
-func (o *Ops) Laggards(l feature.Level) (names []string) {
+func (o *Cluster) Laggards(l feature.Level) (names []string) {
 	heard := map[object.NodeID]bool{}
 	roles := map[object.NodeID]string{}
 	if layout := o.View().Layout; layout != nil {
@@ -24,7 +24,7 @@ func (o *Ops) Laggards(l feature.Level) (names []string) {
 			roles[r.Node] = r.Service
 		}
 	}
-	for _, n := range o.fleet.Nodes() {
+	for _, n := range o.Fleet.Nodes() {
 		heard[n.ID] = true
 		if n.Level < l && (n.Up || roles[n.ID] != "") {
 			names = append(names, fmt.Sprintf("%s node %s on %s (%s)", n.Service, n.ID, n.Hostname, n.Version))
@@ -41,11 +41,11 @@ func (o *Ops) Laggards(l feature.Level) (names []string) {
 
 // RaiseLevel refreshes the list of processes, and raises the cluster's feature level to the highest
 // level that all processes support.
-func (o *Ops) RaiseLevel(ctx context.Context) error {
+func (o *Cluster) RaiseLevel(ctx context.Context) error {
 	if o.View().Cluster.Level >= feature.Newest {
 		return nil
 	}
-	if err := o.fleet.Refresh(ctx, nodeapi.Window); err != nil {
+	if err := o.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return err
 	}
 	l := feature.Newest
@@ -55,24 +55,24 @@ func (o *Ops) RaiseLevel(ctx context.Context) error {
 	if l <= o.View().Cluster.Level {
 		return nil
 	}
-	rev, err := o.store.RaiseLevel(ctx, l)
+	rev, err := o.Store.RaiseLevel(ctx, l)
 	if err != nil {
 		return err
 	}
-	o.log.InfoContext(ctx, "the feature level of the cluster has risen", "level", int(l))
-	if _, err = o.settle(ctx, rev); err != nil || l < feature.MinIO {
+	o.Log.InfoContext(ctx, "the feature level of the cluster has risen", "level", int(l))
+	if _, err = o.Settle(ctx, rev); err != nil || l < feature.MinIO {
 		return err
 	}
-	return o.IAM().RecomputeAll(ctx)
+	return o.RecomputePolicies(ctx)
 }
 
 // KeepSeals records the ids of the root keys with which gateways encrypt objects, so that a gateway
 // can report a root key that it lacks.
-func (o *Ops) KeepSeals(ctx context.Context) error {
+func (o *Cluster) KeepSeals(ctx context.Context) error {
 	known := o.View().Cluster
 	var ids []string
 	ring := o.View().Seals()
-	for _, n := range o.fleet.Nodes() {
+	for _, n := range o.Fleet.Nodes() {
 		if n.Service != "gateway" || len(n.Seals) == 0 || slices.Contains(known.Seals, n.Seals[0]) {
 			continue
 		}
@@ -84,13 +84,13 @@ func (o *Ops) KeepSeals(ctx context.Context) error {
 	if len(ids) == 0 || known.Level < feature.Seals {
 		return nil
 	}
-	return o.store.AddSeals(ctx, ids)
+	return o.Store.AddSeals(ctx, ids)
 }
 
 // Require raises the feature level to l if possible, and otherwise returns an error that names the
 // outdated processes. The message begins with the given subject, such as "Versioning". Errors:
 // NotImplemented, and the errors of the control store.
-func (o *Ops) Require(ctx context.Context, l feature.Level, what string) error {
+func (o *Cluster) Require(ctx context.Context, l feature.Level, what string) error {
 	if o.View().Cluster.Level >= l || l > feature.Newest {
 		return o.View().Cluster.Require(l, what)
 	}

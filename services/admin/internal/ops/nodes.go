@@ -22,11 +22,13 @@ const (
 	ThisNode = "self"
 
 	// ServiceGateway and ServiceAdmin are the services that keep no data.
+	ServiceMeta    = catalog.ServiceMeta
+	ServiceBlocks  = catalog.ServiceBlocks
 	ServiceGateway = "gateway"
 	ServiceAdmin   = "admin"
 
-	// askAtOnce bounds how many nodes are asked at the same time.
-	askAtOnce = 16
+	// AskAtOnce bounds how many nodes are asked at the same time.
+	AskAtOnce = 16
 	// QuickAnswer is how long a node is given to tell, SlowAnswer to do
 	// something that takes its time.
 	QuickAnswer = 10 * time.Second
@@ -66,7 +68,7 @@ type Question struct {
 
 // Select returns the nodes that a question is for: with AllNodes those of its
 // services that are up or have a role. Errors: Invalid.
-func (o *Ops) Select(q Question) ([]Node, error) {
+func (o *Cluster) Select(q Question) ([]Node, error) {
 	known := o.known()
 	if q.Nodes == AllNodes {
 		return slices.DeleteFunc(known, func(n Node) bool {
@@ -74,9 +76,9 @@ func (o *Ops) Select(q Question) ([]Node, error) {
 		}), nil
 	}
 	if q.Nodes == ThisNode {
-		i := slices.IndexFunc(known, func(n Node) bool { return n.ID == o.self && n.Service == ServiceAdmin })
+		i := slices.IndexFunc(known, func(n Node) bool { return n.ID == o.Self && n.Service == ServiceAdmin })
 		if i < 0 { // it has not heard itself yet
-			return []Node{{ID: o.self, Service: ServiceAdmin, Up: true}}, nil
+			return []Node{{Node: nodeapi.Node{ID: o.Self, Service: ServiceAdmin}, Up: true}}, nil
 		}
 		return known[i : i+1], nil
 	}
@@ -98,7 +100,7 @@ func (o *Ops) Select(q Question) ([]Node, error) {
 
 // beside returns this node and the others of its process, those that offer one of some
 // services.
-func (o *Ops) beside(this Node, services []string) []Node {
+func (o *Cluster) beside(this Node, services []string) []Node {
 	together := slices.DeleteFunc(o.known(), func(n Node) bool {
 		return n.PID == 0 || n.PID != this.PID || n.Hostname != this.Hostname || !slices.Contains(services, n.Service)
 	})
@@ -110,11 +112,11 @@ func (o *Ops) beside(this Node, services []string) []Node {
 
 // Housed returns n with the room of the disk that it runs on. A node that keeps no data
 // measures none: it has that of the others of its process, or else of its machine.
-func (o *Ops) Housed(n Node) Node {
+func (o *Cluster) Housed(n Node) Node {
 	if n.TotalBytes > 0 || n.Service != ServiceGateway && n.Service != ServiceAdmin {
 		return n
 	}
-	for _, other := range o.fleet.Nodes() {
+	for _, other := range o.Fleet.Nodes() {
 		near := other.Up && other.TotalBytes > 0 && other.Hostname == n.Hostname
 		if near && (n.TotalBytes == 0 || other.PID == n.PID) {
 			n.AvailableBytes, n.TotalBytes, n.FileSystem = other.AvailableBytes, other.TotalBytes, other.FileSystem
@@ -123,35 +125,32 @@ func (o *Ops) Housed(n Node) Node {
 	return n
 }
 
-// live returns the gateways and admin processes that are up, with the fields that leases and the
+// Live returns the gateways and admin processes that are up, with the fields that leases and the
 // keyring need.
-func live(f Fleet) (all []nodeapi.Node) {
+func Live(f Fleet) (all []nodeapi.Node) {
 	for _, n := range f.Nodes() {
 		if n.Up && (n.Service == ServiceGateway || n.Service == ServiceAdmin) {
-			all = append(all, nodeapi.Node{
-				ID: n.ID, Service: n.Service, Hostname: n.Hostname, Started: n.Started,
-				Seals: n.Seals, Targets: n.Targets, RequestsOnly: n.RequestsOnly, Status: nodeapi.Status{Sealing: n.Sealing},
-			})
+			all = append(all, n.Node)
 		}
 	}
 	return all
 }
 
 // known lists the nodes heard of and those that only have a role.
-func (o *Ops) known() []Node {
-	nodes, v := o.fleet.Nodes(), o.View()
+func (o *Cluster) known() []Node {
+	nodes, v := o.Fleet.Nodes(), o.View()
 	if v.Layout == nil {
 		return nodes
 	}
 	for _, r := range v.Layout.Roles {
 		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == r.Node }) {
-			nodes = append(nodes, Node{ID: r.Node, Service: r.Service, Zone: r.Zone})
+			nodes = append(nodes, Node{Node: nodeapi.Node{ID: r.Node, Service: r.Service, Zone: r.Zone}})
 		}
 	}
 	return nodes
 }
 
-func (o *Ops) role(id object.NodeID) *catalog.Role {
+func (o *Cluster) role(id object.NodeID) *catalog.Role {
 	if l := o.View().Layout; l != nil {
 		for i := range l.Roles {
 			if l.Roles[i].Node == id {
@@ -165,7 +164,7 @@ func (o *Ops) role(id object.NodeID) *catalog.Role {
 // Ask puts a question to the operators of nodes, several at a time, and waits
 // for all of them. With AllNodes and ThisNode, nodes that do not have what is asked for
 // are left out, unless no node has it. Errors are about the question: Invalid.
-func Ask[T any](ctx context.Context, o *Ops, q Question, do func(context.Context, nodeapi.Remote) (T, error)) (Answers[T], error) {
+func Ask[T any](ctx context.Context, o *Cluster, q Question, do func(context.Context, nodeapi.Remote) (T, error)) (Answers[T], error) {
 	nodes, err := o.Select(q)
 	if err != nil {
 		return Answers[T]{}, err
@@ -176,12 +175,12 @@ func Ask[T any](ctx context.Context, o *Ops, q Question, do func(context.Context
 	out := Answers[T]{Success: map[object.NodeID]T{}, Failed: map[object.NodeID]error{}}
 	var mu sync.Mutex // guards out
 	var wg sync.WaitGroup
-	places := make(chan struct{}, askAtOnce)
+	places := make(chan struct{}, AskAtOnce)
 	for _, n := range nodes {
 		places <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-places }()
-			answer, err := askOne(ctx, o, n, q, do)
+			answer, err := AskOne(ctx, o, n, q, do)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -205,11 +204,12 @@ func Ask[T any](ctx context.Context, o *Ops, q Question, do func(context.Context
 	return out, nil
 }
 
-func askOne[T any](ctx context.Context, o *Ops, n Node, q Question, do func(context.Context, nodeapi.Remote) (T, error)) (answer T, err error) {
+// AskOne sends a question to one node.
+func AskOne[T any](ctx context.Context, o *Cluster, n Node, q Question, do func(context.Context, nodeapi.Remote) (T, error)) (answer T, err error) {
 	switch {
 	case !slices.Contains(q.Services, n.Service):
 		return answer, fault.New(fault.NotImplemented, "a node of the %s service does not offer this", n.Service)
-	case o.caller == nil:
+	case o.Caller == nil:
 		return answer, fault.New(fault.Unavailable, "this process reaches no nodes")
 	}
 	wait := q.Timeout
@@ -218,7 +218,7 @@ func askOne[T any](ctx context.Context, o *Ops, n Node, q Question, do func(cont
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	answer, err = do(ctx, nodeapi.Remote{Caller: o.caller, Service: n.Service, Node: n.ID})
+	answer, err = do(ctx, nodeapi.Remote{Caller: o.Caller, Service: n.Service, Node: n.ID})
 	if fault.Is(err, fault.Indeterminate) && ctx.Err() != nil {
 		err = fault.New(fault.Indeterminate, "no answer within %s; what was asked may still be done", wait)
 	}
@@ -255,4 +255,15 @@ func (a *Answers[T]) leaveOut() {
 	for id := range lacking {
 		delete(a.Failed, id)
 	}
+}
+
+// NodesUp says which nodes are heard of.
+func (o *Cluster) NodesUp() map[object.NodeID]bool {
+	up := map[object.NodeID]bool{}
+	for _, n := range o.Fleet.Nodes() {
+		if n.Up {
+			up[n.ID] = true
+		}
+	}
+	return up
 }

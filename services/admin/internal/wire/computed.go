@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -19,33 +20,33 @@ const (
 )
 
 // DescribeComputation returns the statistics of the block assignment in a layout plan.
-func DescribeComputation(p *ops.LayoutPlan, copies int) *adminv2.LayoutStatistics {
-	i := slices.IndexFunc(p.Space, func(s ops.Space) bool { return s.Service == ops.ServiceBlocks })
+func DescribeComputation(p *layouts.LayoutPlan, copies int) *adminv2.LayoutStatistics {
+	i := slices.IndexFunc(p.Space, func(s layouts.Space) bool { return s.Service == ops.ServiceBlocks })
 	if i < 0 {
 		return nil
 	}
 	space, ring := p.Space[i], &p.Layout.Blocks
-	_, size := ops.PartitionUse(ring, p.Layout.Roles)
+	_, size := layouts.PartitionUse(ring, p.Layout.Roles)
 	out := &adminv2.LayoutStatistics{
-		ReplicationFactor: copies, EffectiveZoneRedundancy: space.RedundancyAfter, PartitionSize: size, LowPartitionSize: size < smallPartition,
+		ReplicationFactor: copies, EffectiveZoneRedundancy: space.LeastZones, PartitionSize: size, LowPartitionSize: size < smallPartition,
 		TotalMovedPartitions: new(0), Zones: []adminv2.ZoneStatistic{},
 	}
 	if space.UsableBefore > 0 {
 		out.PreviousPartitionSize = new(space.UsableBefore * int64(space.Parts) / int64(space.Partitions))
 	}
-	tags := map[object.NodeID][]string{}
+	tags := map[adminv2.NodeID][]string{}
 	for _, r := range p.Layout.Roles {
-		tags[r.Node] = r.Tags
+		tags[adminv2.Node(r.Node)] = r.Tags
 	}
 	for _, n := range space.Nodes { // sorted by zone
-		if _, stays := tags[n.Node]; !stays {
+		if _, stays := tags[n.ID]; !stays {
 			continue
 		}
 		if last := len(out.Zones) - 1; last < 0 || out.Zones[last].Name != n.Zone {
 			out.Zones = append(out.Zones, adminv2.ZoneStatistic{Name: n.Zone, Nodes: []adminv2.NodeComputedShare{}})
 		}
 		z := &out.Zones[len(out.Zones)-1]
-		share := adminv2.NodeComputedShare{ID: adminv2.Node(n.Node), Tags: NonNil(tags[n.Node]), StoredPartitions: n.PartitionsAfter, NewPartitions: max(0, n.PartitionsAfter-n.PartitionsBefore), TotalCapacity: n.Capacity, UsableCapacity: n.UsableAfter}
+		share := adminv2.NodeComputedShare{ID: n.ID, Tags: NonNil(tags[n.ID]), StoredPartitions: n.After, NewPartitions: max(0, n.After-n.Before), TotalCapacity: n.Capacity, UsableCapacity: n.UsableAfter}
 		z.Nodes = append(z.Nodes, share)
 		z.TotalReplicatedPartitions += share.StoredPartitions
 		z.TotalCapacity += share.TotalCapacity

@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/history"
-	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // DescribeDay converts the statistics of the last 24 hours to their API form.
-func DescribeDay(d history.Day, places []history.Place, rates map[string]ops.Rate) adminv2.ClusterHistory {
+func DescribeDay(d history.Day, places []history.Place, rates map[string]reports.Rate) adminv2.ClusterHistory {
 	known := func(f history.Figure) []*int64 {
 		out := make([]*int64, history.Steps)
 		for i, n := range d.Figures[f] {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -21,8 +22,8 @@ func DescribeLayout(l *catalog.Layout, staged *catalog.StagedLayout) adminv2.Clu
 	out := adminv2.ClusterLayout{
 		Version: l.Version, Roles: []adminv2.LayoutRole{}, Parameters: parametersJSON(l.ZoneRedundancy), StagedRoleChanges: []adminv2.StagedRole{},
 	}
-	meta, metaSize := ops.PartitionUse(&l.Meta, l.Roles)
-	blocks, blocksSize := ops.PartitionUse(&l.Blocks, l.Roles)
+	meta, metaSize := layouts.PartitionUse(&l.Meta, l.Roles)
+	blocks, blocksSize := layouts.PartitionUse(&l.Blocks, l.Roles)
 	out.PartitionSize, out.Parameters.Partitions = blocksSize, len(l.Blocks.Assign)
 	if l.Meta.Copies() > l.Blocks.Copies() {
 		out.Parameters.MetadataCopies = l.Meta.Copies()

@@ -4,19 +4,9 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"hangar.example/hangar.git/services/admin/internal/inspect"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/rows/record"
 )
-
-// DescribeDeleted converts a page of deleted objects to its API form.
-func DescribeDeleted(found []inspect.DeletedObject, next string) adminv2.DeletedObjects {
-	out := adminv2.DeletedObjects{Objects: make([]adminv2.DeletedObject, len(found)), Next: next}
-	for i, d := range found {
-		out.Objects[i] = adminv2.DeletedObject(d)
-	}
-	return out
-}
 
 // DescribeVersions converts a page of object versions to its API form.
 func DescribeVersions(all []record.ObjectHead, more bool) adminv2.Versions {

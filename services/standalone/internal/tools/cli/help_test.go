@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
 )
@@ -128,7 +129,7 @@ func TestOperations(t *testing.T) {
 			t.Errorf("json-api does not offer %s", op)
 		}
 		for method := range methods {
-			if got := cli.MethodOf(op); got != strings.ToUpper(method) {
+			if got := admin.Operations()[op]; got != strings.ToUpper(method) {
 				t.Errorf("%s is called with %s, want %s", op, got, method)
 			}
 		}

@@ -6,13 +6,14 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
+	"hangar.example/hangar.git/services/standalone/internal/tools/cli/keycmd"
 )
 
 func jsonCommand(c *command.CLI) *cobra.Command {
@@ -21,7 +22,7 @@ func jsonCommand(c *command.CLI) *cobra.Command {
 		Long: `Call any operation of the Admin API and print its JSON response. JSON holds the
 operation's parameters; - reads them from standard input. If an operation has both
 parameters and a body, pass the body as the member "body".`,
-		ValidArgsFunction: c.CompleteArgs(false, command.Words(adminclient.Operations...), nil),
+		ValidArgsFunction: c.CompleteArgs(false, keycmd.OperationNames(), nil),
 		Example: `  hangar json-api GetClusterStatus
   hangar json-api GetBucketInfo '{"globalAlias": "photos"}'
   hangar json-api CreateKey '{"name": "phone"}'
@@ -52,20 +53,6 @@ parameters and a body, pass the body as the member "body".`,
 	}
 }
 
-// asking are operations that change nothing and are asked with POST, since they
-// have a body.
-var asking = []string{"GetApplyState", "GetBlockInfo", "GetWorkerInfo", "GetWorkerVariable", "ListWorkers"}
-
-// methodOf is the HTTP method of an operation.
-func methodOf(op string) string {
-	for _, asks := range []string{"Get", "List", "Inspect"} {
-		if strings.HasPrefix(op, asks) && !slices.Contains(asking, op) {
-			return http.MethodGet
-		}
-	}
-	return http.MethodPost
-}
-
 // rawRequest turns an operation and its parameters into a request: operations
 // that only tell something take all in the query. Of the others id and node
 // are in the query if nothing else is there beside them and body.
@@ -79,7 +66,7 @@ func rawRequest(op string, text []byte) (adminclient.Request, error) {
 	}
 	var members map[string]json.RawMessage
 	isObject := json.Unmarshal(text, &members) == nil
-	tells := methodOf(op) == http.MethodGet
+	tells := admin.Operations()[op] == http.MethodGet
 	if tells && !isObject {
 		return r, fmt.Errorf("%s wants its parameters as an object", op)
 	}

@@ -2,6 +2,7 @@ package keycmd
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
@@ -42,7 +44,7 @@ func tokenCreate(c *command.CLI) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
-	c.CompleteFlag(cmd, "scope", command.Words(slices.Concat([]string{"*", "Metrics"}, adminclient.Operations)...))
+	c.CompleteFlag(cmd, "scope", OperationNames("*", "Metrics"))
 	_ = cmd.MarkFlagRequired("scope") // fails only for a flag that does not exist
 	e.flags(cmd, false)
 	return cmd
@@ -164,7 +166,7 @@ func tokenSet(c *command.CLI) *cobra.Command {
 	})
 	cmd.Flags().StringVar(&name, "name", "", "new name")
 	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
-	c.CompleteFlag(cmd, "scope", command.Words(slices.Concat([]string{"*", "Metrics"}, adminclient.Operations)...))
+	c.CompleteFlag(cmd, "scope", OperationNames("*", "Metrics"))
 	e.flags(cmd, true)
 	cmd.MarkFlagsOneRequired("name", "scope", "expires-in", "expires-at", "never-expires")
 	return cmd
@@ -196,4 +198,11 @@ func tokenNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err
 		}
 	}
 	return out, err
+}
+
+// OperationNames completes the given words and the names of the Admin API's operations.
+func OperationNames(words ...string) command.Completer {
+	return func(*command.CLI, *cobra.Command) ([]cobra.Completion, error) {
+		return slices.Concat(words, slices.Sorted(maps.Keys(admin.Operations()))), nil
+	}
 }

@@ -1,0 +1,113 @@
+// Package controlplane connects the administrative use cases to their dependencies.
+package controlplane
+
+import (
+	"cmp"
+	"context"
+
+	"hangar.example/hangar.git/services/admin/internal/backups"
+	"hangar.example/hangar.git/services/admin/internal/iam"
+	"hangar.example/hangar.git/services/admin/internal/inspect"
+	"hangar.example/hangar.git/services/admin/internal/keyring"
+	"hangar.example/hangar.git/services/admin/internal/notify"
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
+	"hangar.example/hangar.git/services/admin/internal/ops/keys"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/services/admin/internal/ops/machines"
+	"hangar.example/hangar.git/services/admin/internal/ops/notifications"
+	"hangar.example/hangar.git/services/admin/internal/ops/problems"
+	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
+	"hangar.example/hangar.git/services/admin/internal/ops/reports"
+	"hangar.example/hangar.git/services/admin/internal/ops/setup"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/wire/outage"
+)
+
+// Options are the dependencies that only some subjects have. Each may be zero.
+type Options struct {
+	Driver ops.Driver
+	Rows   metaapi.Rows
+	// SurvivingRows are the rows that backups read: one replica suffices if the cluster's consistency
+	// mode allows it. Nil means Rows.
+	SurvivingRows metaapi.Rows
+	Blocks        blockapi.Store
+	ACLs          bool
+	Outages       *outage.Watch
+	Machines      ops.Machines
+	Notify        *notify.Sender
+}
+
+// Plane holds the use cases by subject.
+type Plane struct {
+	*ops.Cluster
+	Buckets       *buckets.Ops
+	Keys          *keys.Ops
+	Layouts       *layouts.Ops
+	Machines      *machines.Ops
+	Problems      *problems.Ops
+	Remotes       *remotes.Ops
+	Notifications *notifications.Ops
+	Reports       *reports.Ops
+	Setup         *setup.Ops
+	IAM           *iam.Manager
+	Seals         *keyring.Manager
+	Backups       *backups.Service
+	Objects       *inspect.Objects
+}
+
+// New builds the use cases of a cluster.
+func New(c *ops.Cluster, o Options) *Plane {
+	p := &Plane{Cluster: c, Keys: &keys.Ops{Cluster: c}, Reports: &reports.Ops{Cluster: c, Rows: o.Rows}}
+	p.Seals = keyring.New(keyring.Options{Store: c.Store, Mirror: c.Mirror, Fleet: keyringFleet{c.Fleet}, Self: c.Self, Now: c.Now, Log: c.Log})
+	p.IAM = &iam.Manager{
+		Store: c.Store, Mirror: c.Mirror, Now: c.Now, Require: c.Require,
+		Propagate: func(ctx context.Context, rev catalog.Revision) error {
+			_, err := c.Settle(ctx, rev)
+			return err
+		},
+		DeleteKey: func(ctx context.Context, id string) error {
+			_, err := p.Keys.DeleteKey(ctx, id)
+			return err
+		},
+	}
+	c.RecomputePolicies = p.IAM.RecomputeAll
+	p.Notifications = &notifications.Ops{Cluster: c, Rows: o.Rows, Notify: o.Notify}
+	p.Remotes = &remotes.Ops{Cluster: c, Rows: o.Rows, Seals: p.Seals}
+	p.Buckets = buckets.New(c, o.Rows, o.ACLs, p.Notifications, p.Remotes)
+	p.Layouts = &layouts.Ops{Cluster: c, Driver: o.Driver, Members: o.Machines}
+	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
+	p.Problems = &problems.Ops{Cluster: c, Outages: o.Outages, Layouts: p.Layouts, Machines: p.Machines}
+	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
+	p.Objects = &inspect.Objects{Store: c.Store, Mirror: c.Mirror, Rows: o.Rows, Now: c.Now, Log: c.Log}
+	p.Backups = &backups.Service{
+		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(), Now: c.Now,
+	}
+	return p
+}
+
+// Run completes the changes that crashed processes left unfinished, until ctx ends.
+func (p *Plane) Run(ctx context.Context) error {
+	if p.Mirror.WaitSynced(ctx) != nil {
+		return nil
+	}
+	if err := p.IAM.RecomputeAll(ctx); err != nil {
+		p.Log.WarnContext(ctx, "not all users have the policies that are attached to them and their groups", "error", err)
+	}
+	return p.Buckets.Run(ctx)
+}
+
+// keyringFleet adapts Fleet to the interface keyring.Fleet.
+type keyringFleet struct{ fleet ops.Fleet }
+
+func (h keyringFleet) Processes() []nodeapi.Node { return ops.Live(h.fleet) }
+
+func (h keyringFleet) Refresh(ctx context.Context) error { return h.fleet.Refresh(ctx, nodeapi.Window) }
+
+func (h keyringFleet) Barrier(ctx context.Context, rev catalog.Revision) error {
+	return h.fleet.Barrier(ctx, rev, false)
+}

@@ -1,0 +1,116 @@
+package buckets
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/expiry"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/runtime/lease"
+	"hangar.example/hangar.git/shared/runtime/work"
+)
+
+// lifecycleCursor is how far a run over all buckets has come: it goes on in Bucket
+// behind the upload (Key, Sub), or in the bucket behind it when Done.
+type lifecycleCursor struct {
+	Format int             `json:"format"`
+	Bucket object.BucketID `json:"bucket"`
+	Done   bool            `json:"done,omitempty"`
+	Key    []byte          `json:"key,omitempty"`
+	Sub    []byte          `json:"sub,omitempty"`
+}
+
+const (
+	lifecycleFormat = 1
+	// lifecycleRows is how many uploads a step looks at: to abort one takes
+	// several writes, and a step should take less than a second.
+	lifecycleRows = 100
+)
+
+// LifecycleStep does a piece of a run over all buckets: a page of the unfinished
+// uploads of one, of which those are aborted that its rules find old. It goes by
+// the rules as they are when it begins, not by what this process last heard of
+// them. Rows that cannot be read are left and told to note.
+//
+// A run begins only on the holder of lease.Lifecycle. Should two be at
+// work all the same, they abort the same uploads, which does no harm.
+func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)) (work.Step, error) {
+	if cursor == nil {
+		if holder := lease.Lifecycle().Holder(o.Self, ops.Live(o.Fleet)); holder != o.Self {
+			return work.Step{Done: true, Progress: "left to admin node " + holder.String()}, nil
+		}
+	}
+	if err := ops.NeedRows(o.Rows); err != nil {
+		return work.Step{}, err
+	}
+	at := readLifecycleCursor(cursor)
+	v, err := o.Store.Sync(ctx, o.Mirror)
+	if err != nil {
+		return work.Step{}, err
+	}
+	b := nextWithRules(v, at)
+	if b == nil {
+		return work.Step{Cursor: cursor, Progress: "100 %", Done: true}, nil
+	}
+	r := metaapi.Range{Table: metaapi.Uploads, Bucket: b.ID, Limit: lifecycleRows}
+	if b.ID == at.Bucket {
+		r.FromKey, r.FromSub, r.FromExcluded = string(at.Key), string(at.Sub), len(at.Sub) > 0
+	}
+	now := o.Now()
+	page, err := o.dropUploads(ctx, r, func(key string, started time.Time) bool { return expiry.Upload(b.Lifecycle, key, started).Passed(now) })
+	o.aborted.Add(page.removed)
+	if page.removed > 0 {
+		o.Log.InfoContext(ctx, "old uploads aborted by lifecycle rules", "bucket", b.ID, "uploads", page.removed)
+	}
+	for _, err := range page.unreadable {
+		note(fault.Wrap(fault.Corrupt, err, "an unfinished upload in bucket %s", b.ID))
+	}
+	if err != nil {
+		return work.Step{}, err
+	}
+	at = lifecycleCursor{Format: lifecycleFormat, Bucket: b.ID, Done: !page.more}
+	if page.more {
+		at.Key, at.Sub = []byte(page.next.FromKey), []byte(page.next.FromSub)
+	}
+	if cursor, err = json.Marshal(at); err != nil {
+		return work.Step{}, err
+	}
+	return work.Step{Cursor: cursor, Progress: lifecycleProgress(b.ID)}, nil
+}
+
+// readLifecycleCursor reads where a run goes on: at the beginning if another
+// version wrote that.
+func readLifecycleCursor(b []byte) (at lifecycleCursor) {
+	if json.Unmarshal(b, &at) != nil || at.Format != lifecycleFormat {
+		return lifecycleCursor{}
+	}
+	return at
+}
+
+// nextWithRules is the bucket in which a run goes on, nil at its end.
+func nextWithRules(v *control.View, at lifecycleCursor) *catalog.Bucket {
+	for _, b := range v.Buckets() {
+		if c := bytes.Compare(b.ID[:], at.Bucket[:]); c > 0 || c == 0 && !at.Done {
+			if expiry.Uploads(b.Lifecycle) {
+				return b
+			}
+		}
+	}
+	return nil
+}
+
+// lifecycleProgress says how far a run is: ids of buckets are random.
+func lifecycleProgress(id object.BucketID) string {
+	return fmt.Sprintf("%d %%", (int(id[0])*256+int(id[1]))*100/65536)
+}
+
+// AbortedUploads counts the uploads that lifecycle rules ended since the start.
+func (o *Ops) AbortedUploads() int64 { return o.aborted.Load() }

@@ -1,0 +1,129 @@
+// Package keys manages access keys and admin tokens.
+package keys
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/policy"
+)
+
+// Ops holds the dependencies of the use cases. It is safe for concurrent use.
+type Ops struct{ *ops.Cluster }
+
+// KeyChange is what an operator changes of a key; nil leaves as it is.
+type KeyChange struct {
+	Name              *string
+	AllowCreateBucket *bool
+	Expiration        *time.Time
+	// NeverExpires takes the expiration away.
+	NeverExpires bool
+	// Policy, if set, replaces what the key may do besides its permissions on buckets;
+	// nil inside takes it away.
+	Policy **policy.Document
+}
+
+func (c KeyChange) apply(k *catalog.Key, now time.Time) error {
+	if c.NeverExpires && c.Expiration != nil {
+		return fault.New(fault.Invalid, "a key either expires or never expires")
+	}
+	if c.Name != nil {
+		k.Name = *c.Name
+	}
+	if c.AllowCreateBucket != nil {
+		k.AllowCreateBucket = *c.AllowCreateBucket
+	}
+	if c.Expiration != nil || c.NeverExpires {
+		k.SetExpiration(c.Expiration, now)
+	}
+	if c.Policy != nil {
+		k.Policy = *c.Policy
+		if k.Account != nil { // it takes the place of those that were attached
+			k.ChangeAccount(func(a *catalog.Account) { a.Policies, a.Joined, a.Administrator = nil, false, false })
+		}
+	}
+	return nil
+}
+
+// mayHavePolicies refuses a policy that processes of an earlier version would not heed.
+func (o *Ops) mayHavePolicies(c KeyChange) error {
+	if c.Policy == nil || *c.Policy == nil {
+		return nil
+	}
+	return o.View().Cluster.Require(feature.Policies, "The policy of a key")
+}
+
+// CreateKey makes a key with a generated id and secret.
+func (o *Ops) CreateKey(ctx context.Context, c KeyChange) (*catalog.Key, ops.Receipt, error) {
+	k := catalog.Key{Created: o.Now().UTC()}
+	if err := errors.Join(o.mayHavePolicies(c), c.apply(&k, o.Now())); err != nil {
+		return nil, ops.Receipt{}, err
+	}
+	if err := o.View().NewKeyName("", k.Name); err != nil {
+		return nil, ops.Receipt{}, err
+	}
+	made, rev, err := o.Store.CreateKey(ctx, k)
+	receipt, err := o.Done(ctx, rev, err)
+	return made, receipt, err
+}
+
+// ImportKey makes a key with an id and secret from elsewhere. With unlessDeleted a
+// key that was deleted counts as there, for who asks out of habit.
+func (o *Ops) ImportKey(ctx context.Context, id, secret, name string, unlessDeleted bool) (*catalog.Key, ops.Receipt, error) {
+	if unlessDeleted {
+		gone, err := o.Store.WasKey(ctx, id)
+		if err == nil && gone {
+			err = fault.Wrap(fault.AlreadyExists, catalog.ErrKeyExists, "%s was deleted", id)
+		}
+		if err != nil {
+			return nil, ops.Receipt{}, err
+		}
+	}
+	v, err := o.Store.Sync(ctx, o.Mirror)
+	if err != nil {
+		return nil, ops.Receipt{}, err
+	}
+	if err := v.NewKeyName(id, name); err != nil {
+		return nil, ops.Receipt{}, err
+	}
+	made, rev, err := o.Store.ImportKey(ctx, v, catalog.Key{ID: id, Secret: secret, Name: name, Created: o.Now().UTC()})
+	if err == nil && unlessDeleted {
+		err = o.Store.NoteDefaults(ctx, id, "")
+	}
+	receipt, err := o.Done(ctx, rev, err)
+	return made, receipt, err
+}
+
+// UpdateKey changes a key.
+func (o *Ops) UpdateKey(ctx context.Context, id string, c KeyChange) (ops.Receipt, error) {
+	if c.Name != nil {
+		if err := o.View().NewKeyName(id, *c.Name); err != nil {
+			return ops.Receipt{}, err
+		}
+	}
+	if err := o.mayHavePolicies(c); err != nil {
+		return ops.Receipt{}, err
+	}
+	_, rev, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error { return c.apply(k, o.Now()) })
+	return o.Done(ctx, rev, err)
+}
+
+// DeleteKey removes a key and its rights.
+func (o *Ops) DeleteKey(ctx context.Context, id string) (ops.Receipt, error) {
+	v, err := o.Store.Sync(ctx, o.Mirror)
+	if err != nil {
+		return ops.Receipt{}, err
+	}
+	rev, err := o.Store.DeleteKey(ctx, v, id)
+	if err == nil && len(v.Children(id)) > 0 { // which went after it
+		if v, err = o.Store.Sync(ctx, o.Mirror); err == nil {
+			rev = v.Revision
+		}
+	}
+	return o.Done(ctx, rev, err)
+}

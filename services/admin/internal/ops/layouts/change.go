@@ -1,0 +1,177 @@
+package layouts
+
+import (
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/coordinator"
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// ChangeStatus returns how far the layout change under way has come, nil when
+// none is.
+func (o *Ops) ChangeStatus(ctx context.Context) *coordinator.Status {
+	if o.Driver == nil {
+		return nil
+	}
+	return o.Driver.Status(ctx, o.View())
+}
+
+// Abort takes the layout version back that is under way: data stays where it
+// was, and what was copied meanwhile is dropped by who got it.
+func (o *Ops) Abort(ctx context.Context, version uint64) (ops.Receipt, error) {
+	l, rev, err := o.Store.AbortChange(ctx, version)
+	if err != nil {
+		return ops.Receipt{}, err
+	}
+	if o.Driver != nil {
+		o.Driver.Counts().Aborted.Add(1)
+	}
+	o.RecordHistory(ctx, l)
+	return o.Settle(ctx, rev)
+}
+
+// Skipped says which nodes nothing is waited for any more.
+type Skipped struct {
+	// Nodes were skipped now; Copies are those of them that were to take blocks
+	// over.
+	Nodes, Copies []object.NodeID
+}
+
+// SkipDead declares the nodes dead that a change under way waits for and that
+// are down. It is refused when some partition of blocks would be left without a
+// majority of members that have everything: then only the way back is safe.
+func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r ops.Receipt, err error) {
+	l, _, err := o.Store.Layout(ctx)
+	switch {
+	case err != nil:
+		return out, r, err
+	case l == nil || l.Change == nil:
+		return out, r, fault.New(fault.Conflict, "no layout change is under way")
+	}
+	if err := o.Fleet.Refresh(ctx, nodeapi.Quiet); err != nil { // who was not heard of yet is not dead
+		return out, r, err
+	}
+	up := o.NodesUp()
+	for _, s := range catalog.StorageServices {
+		if !l.Ring(s).Joint() {
+			continue
+		}
+		for _, n := range l.Ring(s).Nodes {
+			if !up[n] && !slices.Contains(l.Change.Skip, n) {
+				out.Nodes = append(out.Nodes, n)
+			}
+		}
+	}
+	for p := range l.Blocks.Assign {
+		for _, n := range gains(l, p) {
+			if slices.Contains(out.Nodes, n) && !slices.Contains(out.Copies, n) {
+				out.Copies = append(out.Copies, n)
+			}
+		}
+	}
+	_, rev, err := o.Store.SkipNodes(ctx, version, out.Nodes, func(l *catalog.Layout) error {
+		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip),
+			"skipping these nodes is not safe: bring them back, or abort the change")
+	})
+	r, err = o.Done(ctx, rev, err)
+	return out, r, err
+}
+
+// SetConsistency changes what reads and writes wait for.
+func (o *Ops) SetConsistency(ctx context.Context, mode catalog.Consistency) (ops.Receipt, error) {
+	rev, err := o.Store.SetConsistency(ctx, mode)
+	return o.Done(ctx, rev, err)
+}
+
+// Duty returns what a storage node is needed for at present.
+func (o *Ops) Duty(service string, n object.NodeID) adminv2.Duty {
+	l := o.View().Layout
+	if l == nil {
+		return adminv2.DutyNone
+	}
+	ring := l.Ring(service)
+	before := Holds(ring.Assign, ring.Nodes, n)
+	if !ring.Joint() {
+		switch {
+		case before:
+			return adminv2.DutyServing
+		case ring.Epoch > 1 && (o.Driver == nil || o.Driver.Settled(service) != ring.Epoch):
+			return adminv2.DutyLeaving // cannot be told apart from one that never was there
+		}
+		return adminv2.DutyNone
+	}
+	after := Holds(ring.Next, ring.Nodes, n)
+	switch {
+	case before && after:
+		return adminv2.DutyServing
+	case before:
+		return adminv2.DutyLeaving
+	case after:
+		return adminv2.DutyJoining
+	}
+	return adminv2.DutyNone
+}
+
+// Holds reports whether n is in any of the sets.
+func Holds(sets [][]uint16, nodes []object.NodeID, n object.NodeID) bool {
+	i := slices.Index(nodes, n)
+	return i >= 0 && slices.ContainsFunc(sets, func(set []uint16) bool { return slices.Contains(set, uint16(i)) })
+}
+
+// SkipLost tells a running layout change to skip the lost nodes, if the change would otherwise wait
+// for them forever.
+func (o *Ops) SkipLost(ctx context.Context, nodes []object.NodeID) error {
+	l, _, err := o.Store.Layout(ctx)
+	if err != nil || l == nil || l.Change == nil {
+		return err
+	}
+	if !slices.ContainsFunc(catalog.StorageServices, func(s string) bool { return waitsForever(l.Ring(s), nodes) }) {
+		return nil
+	}
+	_, rev, err := o.Store.SkipNodes(ctx, l.Version, nodes, func(l *catalog.Layout) error {
+		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip), "the data of the machine is not given up")
+	})
+	_, err = o.Done(ctx, rev, err)
+	return err
+}
+
+// waitsForever reports whether the layout change of one service cannot finish without the given
+// nodes.
+func waitsForever(ring *layout.Ring, nodes []object.NodeID) bool {
+	for p := range ring.Next {
+		sets := ring.Sets(layout.Partition(p))
+		for i, set := range sets {
+			left := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return slices.Contains(nodes, n) })
+			if i == 0 && len(left) < len(set) { // a witness has no full copy of the data, so it cannot be the source of a transfer
+				left = slices.DeleteFunc(left, func(n object.NodeID) bool { return n == ring.Witness })
+			}
+			if len(left) < set.Majority() || i > 0 && len(left) < len(set) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Reach says whether a majority, and whether all, of each replica set are up.
+func Reach(r *layout.Ring, p layout.Partition, up map[object.NodeID]bool) (quorum, all bool) {
+	quorum, all = true, true
+	for _, set := range r.Sets(p) {
+		n := 0
+		for _, node := range set {
+			if up[node] {
+				n++
+			}
+		}
+		quorum = quorum && n >= set.Majority()
+		all = all && n == len(set)
+	}
+	return quorum, all
+}

@@ -1,0 +1,111 @@
+package reports
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+)
+
+// Statistics sum the cluster up.
+type Statistics struct {
+	Buckets int
+	// Objects of all buckets; nil when they could not be counted in time.
+	Objects *metaapi.Counters
+	// DataAvailable and MetaAvailable are how many bytes more can be written
+	// before some node is full; nil when that of no node is known.
+	DataAvailable, MetaAvailable *int64
+	// Incomplete says that the room of some nodes is not known.
+	Incomplete bool
+}
+
+// countAtOnce bounds how many buckets are counted at the same time.
+const countAtOnce = 16
+
+// Statistics looks at all buckets and nodes, until ctx ends.
+func (o *Ops) Statistics(ctx context.Context) Statistics {
+	v := o.View()
+	ids := v.BucketIDs()
+	s := Statistics{Buckets: len(ids)}
+	if sum, err := o.countAll(ctx, ids); err == nil {
+		s.Objects = &sum
+	} else {
+		o.Log.WarnContext(ctx, "counting all buckets", "error", err)
+	}
+	if v.Layout == nil {
+		return s
+	}
+	free := map[object.NodeID]ops.Node{}
+	for _, n := range o.Fleet.Nodes() {
+		if n.Up && n.TotalBytes > 0 {
+			free[n.ID] = n
+		}
+	}
+	s.DataAvailable = s.room(&v.Layout.Blocks, free)
+	s.MetaAvailable = s.room(&v.Layout.Meta, free)
+	return s
+}
+
+// room is how much fits into a ring: partitions fill evenly, so the disk with the
+// least room for each of the partitions on it decides. Nodes may share one.
+func (s *Statistics) room(ring *layout.Ring, nodes map[object.NodeID]ops.Node) (all *int64) {
+	held, _ := layouts.PartitionUse(ring, nil)
+	disk := func(n ops.Node) string { return cmp.Or(n.FileSystem, n.ID.String()) }
+	on := map[string]int{}
+	for n, partitions := range held {
+		if node, ok := nodes[n]; ok {
+			on[disk(node)] += partitions
+		}
+	}
+	for n := range held {
+		node, ok := nodes[n]
+		if !ok {
+			s.Incomplete = true
+			continue
+		}
+		if fits := node.AvailableBytes / int64(max(on[disk(node)], 1)) * int64(len(ring.Assign)); all == nil || fits < *all {
+			all = &fits
+		}
+	}
+	return all
+}
+
+func (o *Ops) countAll(ctx context.Context, buckets []object.BucketID) (sum metaapi.Counters, err error) {
+	if err := ops.NeedRows(o.Rows); err != nil {
+		return sum, err
+	}
+	if sum, err = o.Rows.Counters(ctx, metaapi.Objects, object.BucketID{}); err == nil || ctx.Err() != nil {
+		return sum, err
+	}
+	// Nodes of an earlier version tell of one bucket at a time.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var mu sync.Mutex // guards sum
+	var wg sync.WaitGroup
+	places := make(chan struct{}, countAtOnce)
+	for _, b := range buckets {
+		if ctx.Err() != nil {
+			break
+		}
+		places <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-places }()
+			c, err := o.Rows.Counters(ctx, metaapi.Objects, b)
+			if err != nil {
+				cancel(err) // the first one counts
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			sum.Count += c.Count
+			sum.Bytes += c.Bytes
+		})
+	}
+	wg.Wait()
+	return sum, context.Cause(ctx)
+}

@@ -1,4 +1,0 @@
-package cli
-
-// MethodOf is methodOf for tests from outside.
-var MethodOf = methodOf
