@@ -67,6 +67,7 @@ func (s *Service) headInfo(at Location, h record.ObjectHead) Info {
 		Sealed:    h.Seal != record.SealID{},
 		Checksum:  Checksum{Algorithm: algorithms[h.Checksum], Composite: h.Composite},
 		Replica:   h.Replica,
+		Arrived:   h.Arrived,
 		PartCount: h.Parts,
 		Length:    h.Size,
 	}

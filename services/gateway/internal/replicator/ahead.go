@@ -29,8 +29,10 @@ func (e aheadError) Unwrap() error { return e.error }
 var (
 	errNewerCopy       = aheadError{errors.New("the target has a newer version than this bucket")}
 	errNewerAttributes = aheadError{errors.New("the target has other tags or locks on this version, which may be newer")}
-	errNewerNull       = errors.New("the target has a newer null version, which this one would overwrite")
-	errOtherSource     = errors.New("the target's object is a copy from another bucket, and would be lost: " +
+	errUndated         = aheadError{errors.New("only the target has this older version, which was either deleted before the backup or written after it: " +
+		"copy it back with hangar import, or give it up with hangar replicate compare --force")}
+	errNewerNull   = errors.New("the target has a newer null version, which this one would overwrite")
+	errOtherSource = errors.New("the target's object is a copy from another bucket, and would be lost: " +
 		"give each bucket its own target or prefix, or take the object over with hangar replicate compare --force")
 )
 
@@ -88,7 +90,8 @@ func (s *session) newerCandidates(theirs []remote.Version) (changes []replicatio
 		if eachVersion {
 			c.Version, c.Marker, c.Size = v.ID, v.Marker, v.Size
 		}
-		if s.sinceBackup(v.Modified) && (!v.Marker || s.mode == replication.Replicas) {
+		// A replica is listed with the time of its original, which says nothing about its arrival.
+		if s.mode == replication.Replicas || s.sinceBackup(v.Modified) && !v.Marker {
 			changes = append(changes, c)
 		}
 	}
@@ -127,19 +130,44 @@ func (j *job) keepRefusals() {
 // reconcileVersion reports or fetches a version that exists at the target, unless the local bucket
 // has that version.
 func (j *job) reconcileVersion(ctx context.Context, c replication.Change) error {
+	if _, named := record.ParseVersionName(c.Version); named && c.Version != record.NullVersion && j.mode == replication.Replicas {
+		if o, err := j.original(ctx, c.Version); err != nil || o != nil { // saves a request for most versions
+			return err
+		}
+	}
 	atTarget, err := j.target.Head(ctx, j.key, c.Version)
 	if err != nil || atTarget == nil {
 		return err
 	}
 	atTarget.Modified = c.Time // the time from the listing is more precise
 	from := j.originalOf(atTarget)
-	if !j.sinceBackup(from.modified) {
+	late, known := j.arrivedSinceBackup(atTarget)
+	if known && !late {
 		return nil
 	}
 	if has, err := j.hasOriginal(ctx, atTarget, from); err != nil || has {
 		return err
 	}
+	if !known {
+		return errUndated
+	}
 	return j.handleNewer(ctx, atTarget, from, nil)
+}
+
+// arrivedSinceBackup reports whether the target received a version after the backup began. The
+// version itself may be older, such as an imported object, or a multipart upload that began earlier.
+// Only a Hangar server reports the arrival of a replica.
+func (j *job) arrivedSinceBackup(atTarget *remote.Head) (late, known bool) {
+	if late = j.sinceBackup(atTarget.Modified); late || j.mode != replication.Replicas {
+		return late, true
+	}
+	if atTarget.Marker { // it arrived no earlier than the versions below it, which the job has already handled
+		return j.fetched > 0, true
+	}
+	if arrived, err := time.Parse(time.RFC3339Nano, atTarget.Header.Get("X-Hangar-Arrived")); err == nil {
+		return j.sinceBackup(arrived), true
+	}
+	return false, atTarget.Header.Get("X-Amz-Replication-Status") != "REPLICA"
 }
 
 // provenance is the id and modification time that a version at the target originally had in the
@@ -236,11 +264,17 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 		return nil
 	}
 	from := j.originalOf(atTarget)
-	if written || j.removed(from.id) || !j.isNewer(atTarget, from, latest) {
+	newer := j.isNewer(atTarget, from, latest)
+	// An older object that arrived late has either replaced the local one, or was delayed on its way.
+	undated := !newer && latest != nil && j.restored() && atTarget.Modified.After(j.remote.RestoredFrom) && atTarget.Modified.After(latest.Modified)
+	if written || j.removed(from.id) || !newer && !undated {
 		return nil
 	}
 	if has, err := j.hasOriginal(ctx, atTarget, from); err != nil || has {
 		return err
+	}
+	if undated {
+		return errUndated
 	}
 	return j.handleNewer(ctx, atTarget, from, latest)
 }
@@ -251,7 +285,7 @@ func (j *plainJob) checkOverwrite(ctx context.Context, latest *objects.Original)
 func (j *job) isNewer(atTarget *remote.Head, from provenance, latest *objects.Original) bool {
 	switch marked := !markIn(atTarget).made().IsZero(); {
 	case latest == nil:
-		return j.restored() && j.sinceBackup(from.modified)
+		return j.restored() && (j.sinceBackup(from.modified) || j.sinceBackup(atTarget.Modified))
 	case marked:
 		return from.modified.After(latest.Modified)
 	}

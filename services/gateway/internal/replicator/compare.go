@@ -122,7 +122,7 @@ func (s *session) compareExtra(ctx context.Context, c *replication.Comparison, t
 		}
 		s.withState(func(*replication.State) { c.Extra++ })
 		if changes := s.newerCandidates(atTarget); len(changes) > 0 {
-			jobs = append(jobs, &job{session: s, key: key, compared: true, changes: changes})
+			jobs = append(jobs, &job{session: s, key: key, compared: true, extra: true, changes: changes})
 		}
 		if len(jobs) == objects.MaxListed {
 			if err := s.runCompared(ctx, c, jobs); err != nil {
@@ -140,6 +140,9 @@ func (s *session) runCompared(ctx context.Context, c *replication.Comparison, jo
 		s.withState(func(*replication.State) {
 			c.Bytes, c.Mended, c.Refused = c.Bytes+j.bytes, c.Mended+j.writes, c.Refused+int64(len(j.refused))
 			c.Ahead, c.Fetched = c.Ahead+j.ahead, c.Fetched+j.fetched
+			if j.extra && j.fetched > 0 {
+				c.Extra--
+			}
 		})
 		return nil
 	})

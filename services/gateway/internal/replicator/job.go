@@ -34,6 +34,8 @@ type job struct {
 	// `bytes` is the total size of the compared versions.
 	compared bool
 	bytes    int64
+	// extra means that the comparison found the object only at the target.
+	extra bool
 
 	// The field `writes` counts the writes to the target. The field `refused` holds the row sub-keys
 	// of the failed changes that the job has recorded. The field `rejected` is set if the target

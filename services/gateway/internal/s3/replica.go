@@ -21,6 +21,7 @@ const (
 	hdrSourceETag     = "x-minio-source-etag"
 	hdrSourceMarker   = "x-minio-source-deletemarker"
 	hdrSourceOrder    = "x-hangar-source-order"
+	hdrArrived        = "x-hangar-arrived"
 	hdrImport         = "x-hangar-import"
 	hdrTagsStamp      = "x-minio-source-replication-tagging-timestamp"
 	hdrRetentionStamp = "x-minio-source-replication-retention-timestamp"
@@ -180,6 +181,9 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 // setReplicaHeaders adds a version's replication status to the response. The version's tags are
 // added too if the request asks for them, as source stores do before they replicate a version.
 func (c *call) setReplicaHeaders(resp *httpd.Response, info *objects.Info, headOnly bool) {
+	if headOnly && info.Arrived != 0 && info.Replica { // a restored source compares it with the time of its backup
+		resp.Set(hdrArrived, time.UnixMicro(int64(info.Arrived)).UTC().Format(time.RFC3339Nano))
+	}
 	if info.Replica {
 		resp.Set(hdrReplicaStatus, "REPLICA")
 	} else if headOnly && c.api.Progress != nil { // costs extra reads, so GET omits it

@@ -85,7 +85,7 @@ docs/replication.md.`,
 			if err := n.complete(args[1]); err != nil {
 				return err
 			}
-			return setTarget(c, cmd, args[0], n.in, func(p *terminal.Page, set adminv2.ReplicationTargetSet) {
+			return n.set(c, cmd, args[0], func(p *terminal.Page, set adminv2.ReplicationTargetSet) {
 				p.Line(args[0], " is replicated to ", terminal.Strong(set.Target.Name), " at ", set.Target.URL)
 				printTargetBehavior(p, &set.Target, set.Mode, set.Limitations)
 				if len(set.SharedWith) > 0 {
@@ -99,7 +99,7 @@ docs/replication.md.`,
 	f := cmd.Flags()
 	f.StringVar(&n.in.Name, "name", "", "name of the target (default: its host)")
 	f.StringVar(&n.in.Region, "region", "", "region of the other store (default: detected)")
-	f.StringVar(&n.caFile, "target-ca", "", "file with the CA certificate of the other store, if it uses a private CA")
+	f.StringVar(&n.caFile, "target-ca", "", "file with the CA certificate of the other store, if it uses a private CA (default: the system's CAs, then AWS_CA_BUNDLE)")
 	f.StringVar(&n.rule.Prefix, "prefix", "", "copy only objects with this key prefix")
 	f.StringArrayVar(&n.tags, "tag", nil, "copy only versions with this tag, as KEY=VALUE (repeatable: all tags must match)")
 	f.BoolVar(&n.rule.OnlyNew, "only-new", false, "skip existing objects")
@@ -128,15 +128,37 @@ func (n *newTarget) complete(address string) (err error) {
 		}
 		n.rule.Tags = append(n.rule.Tags, setting.Tag{Key: key, Value: value})
 	}
-	if n.caFile != "" {
-		pem, err := os.ReadFile(n.caFile)
-		if err != nil {
-			return command.UsageError(err)
-		}
-		n.in.Authority = string(pem)
-	}
 	n.in.Limit, err = n.limit.parse()
-	return err
+	return cmp.Or(err, n.readAuthority())
+}
+
+// set adds the target. AWS_CA_BUNDLE is tried only after the server's own CAs, because it would replace
+// them, and is often set for this cluster and not for the target.
+func (n *newTarget) set(c *command.CLI, cmd *cobra.Command, bucket string, print func(*terminal.Page, adminv2.ReplicationTargetSet)) error {
+	err := setTarget(c, cmd, bucket, n.in, print)
+	if err == nil || n.caFile != "" || !strings.Contains(err.Error(), "x509: ") {
+		return err
+	}
+	if n.caFile = os.Getenv("AWS_CA_BUNDLE"); n.caFile == "" {
+		return err
+	}
+	e := n.readAuthority()
+	if e == nil {
+		e = setTarget(c, cmd, bucket, n.in, print)
+	}
+	if e != nil {
+		return fmt.Errorf("%w; with AWS_CA_BUNDLE: %w", err, e)
+	}
+	return nil
+}
+
+func (n *newTarget) readAuthority() error {
+	if n.caFile == "" {
+		return nil
+	}
+	text, err := os.ReadFile(n.caFile)
+	n.in.Authority = string(text)
+	return command.UsageError(err)
 }
 
 func setTarget(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.ReplicationTargetChange, print func(*terminal.Page, adminv2.ReplicationTargetSet)) error {

@@ -1,0 +1,51 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// TestFetchGoesByArrival writes an object with an old modification time after the backup, as an import
+// does. A fetch must bring it back from each kind of target, but not a version that was deleted earlier.
+func TestFetchGoesByArrival(t *testing.T) {
+	t.Parallel()
+	old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
+	var sources []*side
+	for mode, kind := range map[string]int{"replicas": withVersions, "history": withVersions, "latest": withoutVersions} {
+		from, to := sideOn(t, old, mode, kind), sideOn(t, target, mode, kind)
+		w := newWire(t, to.endpoint())
+		w.plain.Store(mode != "replicas")
+		from.replicateOver(w, to)
+		if sources = append(sources, from); mode == "replicas" {
+			version := from.put("deleted", "on purpose")
+			from.agree(to, true, "before the backup")
+			from.remove("deleted", version)
+		}
+	}
+	hangarOn(t, old, 0, "backup", location, "--new")
+	lastYear := smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", time.Now().AddDate(-1, 0, 0).UTC().Format(time.RFC3339))
+	for _, from := range sources {
+		_, err := from.PutObject(from.ctx, &s3.PutObjectInput{Bucket: &from.bucket, Key: aws.String("imported"), Body: strings.NewReader("late")}, s3.WithAPIOptions(lastYear))
+		must(t, err)
+		from.says("Compared 1 version", "compare")
+	}
+	old.Stop()
+
+	s := harness.Start(t)
+	hangarOn(t, s, 0, "restore", location)
+	for _, from := range sources {
+		from = from.on(s)
+		from.awaitState("ahead")
+		from.says("Fetched 1 change", "fetch")
+		if from.awaitState("current"); from.keys() != "imported" {
+			t.Errorf("in mode %s, the bucket has %q after the fetch", from.bucket, from.keys())
+		}
+	}
+}
