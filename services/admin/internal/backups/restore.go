@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,6 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/expiry"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -44,11 +46,30 @@ func (s *Service) MatchVersions(ctx context.Context, rows []adminapi.Row) ([]adm
 		m, err := s.versionReader().Match(ctx, locationOf(row.RowName), &saved, versioned)
 		out.Row, out.MissingKey = s.matchedRow(locationOf(row.RowName), m), s.missingKey(&saved.ObjectHead)
 		out.Undecryptable = m.Found != nil && s.missingKey(&m.Found.ObjectHead) != ""
+		out.Expiring = saved.Current && s.expiring(&row, &saved.ObjectHead, m.Found != nil && m.Found.Latest)
 		if m.Occupied {
 			out.Obstacle = adminapi.RowKept
 		}
 		return out, rowSize(out.Row), err
 	})
+}
+
+// expiring reports whether a bucket's lifecycle rules expire a current object within a day or, if the
+// object needs no restore, at their next run.
+func (s *Service) expiring(row *adminapi.Row, h *record.ObjectHead, exists bool) bool {
+	v := s.View()
+	b := v.Bucket(row.Bucket)
+	if b == nil || !expiry.Objects(b.Lifecycle) {
+		return false
+	}
+	version, horizon := &expiry.Version{Key: string(row.Key), Size: h.Size, Modified: h.Modified}, s.Now()
+	for _, t := range plainTags(v.Seals(), b.ID, h.Tags) {
+		version.Tags = append(version.Tags, setting.Tag(t))
+	}
+	if !exists {
+		horizon = horizon.Add(24 * time.Hour)
+	}
+	return expiry.Current(b.Lifecycle, version).Passed(horizon)
 }
 
 // missingKey names the root key that the cluster lacks to decrypt an object version, or returns ""

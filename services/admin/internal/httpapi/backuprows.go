@@ -11,10 +11,17 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
+var afterRecord = openapi.Parameter{Name: "after", Summary: "Returns one page of the records whose keys sort after this one; begin with a hyphen."}
+
 func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err error) {
 	cluster := c.s.ops.View().Cluster
 	out.Cluster, out.Region = cluster.ID, cluster.Region
 	out.Records, err = c.s.ops.Setup.PortableRecords(c.ctx)
+	if after := c.Query("after"); err == nil && after != "" {
+		if out.Records, out.More = backups.RecordsAfter(out.Records, after); !out.More {
+			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
+		}
+	}
 	out.Records = wire.NonNil(out.Records)
 	return out, err
 }
@@ -62,12 +69,16 @@ func importRows(c call, in adminapi.RowsImport) (out adminapi.ImportedRows, err 
 	if err := tooMany(len(in.Rows)); err != nil {
 		return out, err
 	}
+	if err := c.s.ops.Backups.TrackRestore(c.ctx, in.Begin, in.Finish); err != nil {
+		return out, err
+	}
 	if len(in.Rows) > 0 {
 		defer c.s.ops.Seals.Imported()
 	}
 	if out.Outcomes, err = c.s.ops.Backups.RestoreRows(c.ctx, in.Rows, in.Overwrite); err != nil || in.Notice == nil {
 		return out, err
 	}
+	out.Unnamed = c.s.ops.Backups.Unnamed(in.Notice.Buckets)
 	return out, c.s.ops.Remotes.NoteRestore(c.ctx, *in.Notice)
 }
 

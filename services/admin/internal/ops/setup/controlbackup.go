@@ -27,6 +27,9 @@ func (o *Ops) PortableRecords(ctx context.Context) ([]control.Record, error) {
 // get the backup's settings only if in.Settings is true, because the backup's lifecycle rules may
 // have caused the data loss.
 func (o *Ops) AdoptRecords(ctx context.Context, in adminapi.ControlRecords) (out adminapi.ImportedRecords, r ops.Receipt, err error) {
+	if out.Replaced, err = o.reclaimNames(ctx, in); err != nil {
+		return out, r, err
+	}
 	done, err := o.Store.Adopt(ctx, in.Records, in.Revive)
 	if err != nil {
 		return out, r, err
