@@ -33,7 +33,7 @@ func TestRestoreMendsALostDisk(t *testing.T) {
 
 	const partial = 6
 	out := hangarOn(t, s, partial, "restore", place)
-	if !strings.Contains(out, "1 object could not be read any more, and can be again") || !strings.Contains(out, "Cannot be read as it is now, and has changed since the backup: changed") {
+	if !strings.Contains(out, "1 unreadable object repaired") || !strings.Contains(out, "1 unreadable, and changed since the backup") || !strings.Contains(out, harness.Bucket+"/changed") {
 		t.Errorf("it says %s", out)
 	}
 	hangarOn(t, s, 0, "restore", place, "--bucket", harness.Bucket, "--overwrite")

@@ -7,16 +7,29 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"slices"
 	"strings"
+	"time"
 
 	"hangar.example/hangar.git/shared/wire/remote"
 )
+
+// maxOutage is how long a request to an S3 server is retried.
+const maxOutage = 10 * time.Minute
 
 // bucket is a Repository on an S3 server.
 type bucket struct {
 	client         *remote.Bucket
 	bucket, prefix string
+	waiting        func(message string)
+}
+
+// OnWait sets a callback that is told why a request to p is about to be retried. The callback must be
+// safe for concurrent use.
+func OnWait(p Repository, waiting func(message string)) {
+	raw, _ := unwrap(p)
+	if b, ok := raw.(*bucket); ok {
+		b.waiting = waiting
+	}
 }
 
 // openBucket opens BUCKET/PREFIX with the endpoint and credentials from the AWS environment
@@ -30,9 +43,13 @@ func openBucket(name string, env func(string) string) (Repository, error) {
 	case id == "" || secret == "":
 		return nil, errors.New("s3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, and AWS_ENDPOINT_URL unless the store is Amazon S3")
 	}
+	transport, err := remote.BundleTransport(env)
+	if err != nil {
+		return nil, err
+	}
 	client, err := remote.Open(remote.Address{
 		Endpoint: cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL")), Name: b, Region: cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
-		KeyID: id, Secret: secret, Token: env("AWS_SESSION_TOKEN"), Retry: true,
+		KeyID: id, Secret: secret, Token: env("AWS_SESSION_TOKEN"), Transport: transport,
 	})
 	if err != nil {
 		return nil, err
@@ -40,61 +57,95 @@ func openBucket(name string, env func(string) string) (Repository, error) {
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
-	return &bucket{client, b, prefix}, nil
+	return &bucket{client, b, prefix, func(string) {}}, nil
 }
 
 func (b *bucket) String() string { return "s3://" + b.bucket + "/" + b.prefix }
 
-// failed adds the file's location to the error of a request, and returns nil if err is nil.
-func (b *bucket) failed(ctx context.Context, name string, err error) error {
+// requestError is a failed request, described with the repository's location.
+type requestError struct {
+	location string
+	cause    error
+}
+
+func (e requestError) Unwrap() error { return e.cause }
+
+func (e requestError) Error() string {
+	if remote.Untrusted(e.cause) {
+		return e.location + ": " + remote.Text(e.cause) + " (for a private CA, name its certificate file in AWS_CA_BUNDLE)"
+	}
+	return e.location + ": " + remote.Text(e.cause)
+}
+
+// send runs a request, and retries it during an outage.
+func (b *bucket) send(ctx context.Context, request func() error) error {
+	err := remote.Outlast(ctx, maxOutage, func(err error, pause time.Duration) {
+		b.waiting(fmt.Sprintf("Waiting %s to retry %s: %s", pause.Round(time.Second), b, remote.Text(err)))
+	}, request)
 	if err == nil {
 		return nil
 	}
-	return cmp.Or(ctx.Err(), fmt.Errorf("%s%s: %s", b, name, remote.Text(err)))
+	return cmp.Or[error](ctx.Err(), requestError{b.String(), err})
 }
 
-func (b *bucket) Read(ctx context.Context, name string) ([]byte, error) {
-	data, err := b.client.ReadFile(ctx, b.prefix+name)
+// Create implements Repository. The bucket must exist, and prefixes need no creation.
+func (b *bucket) Create() error { return nil }
+
+func (b *bucket) Read(ctx context.Context, name string) (data []byte, err error) {
+	// A server that has lost an object answers 500 or cuts the download off, but still serves others.
+	const attemptsIfOthersWork = 3
+	failures := 0
+	err = b.send(ctx, func() (err error) {
+		data, err = b.client.ReadFile(ctx, b.prefix+name)
+		if status := remote.Status(err); err != nil && (status == 0 || status == http.StatusInternalServerError) {
+			if _, other := b.client.ReadFile(ctx, b.prefix+infoFile); other == nil {
+				failures++
+			}
+		}
+		if failures == attemptsIfOthersWork {
+			return errors.New(remote.Text(err))
+		}
+		return err
+	})
 	if remote.Code(err) == "NoSuchKey" {
 		return nil, fmt.Errorf("%s%s: %w", b, name, fs.ErrNotExist)
 	}
-	return data, b.failed(ctx, "", err) // the first request is a read, so most errors concern the whole repository
+	return data, err
 }
 
-func (b *bucket) Has(ctx context.Context, name string) (bool, error) {
-	there, err := b.client.Head(ctx, b.prefix+name, "")
-	return there != nil, b.failed(ctx, name, err)
-}
-
-// Write implements Repository. Only infoFile is ever overwritten with different content.
+// Write implements Repository. Only the files outside folders get different content.
 func (b *bucket) Write(ctx context.Context, name string, data []byte) error {
-	o := &remote.Object{Key: b.prefix + name, Header: http.Header{"Content-Type": {"application/octet-stream"}}, OnTop: name == infoFile}
-	return b.failed(ctx, name, b.client.WriteFile(ctx, o, data))
+	o := &remote.Object{Key: b.prefix + name, Header: http.Header{"Content-Type": {"application/octet-stream"}}, OnTop: !strings.Contains(name, "/")}
+	return b.send(ctx, func() error { return b.client.WriteFile(ctx, o, data) })
 }
 
 // Remove implements Repository. In a bucket with versioning, Remove adds a delete marker, which
 // Object Lock allows.
 func (b *bucket) Remove(ctx context.Context, name string) error {
-	return b.failed(ctx, name, b.client.Delete(ctx, b.prefix+name, ""))
+	return b.send(ctx, func() error {
+		if isSharded(name) {
+			return b.client.Delete(ctx, b.prefix+name, "")
+		}
+		// A lock file may be less than a second old, and B2 can reorder such a write and its deletion.
+		return b.client.DeleteOnTop(ctx, b.prefix+name, time.Time{})
+	})
 }
 
-func (b *bucket) List(ctx context.Context, dir string) (names []string, err error) {
-	for pages := b.client.Pages(remote.Query{Prefix: b.prefix + dir + "/", Delimiter: "/"}); pages.More(); {
-		page, err := pages.Next(ctx)
-		if err != nil {
-			return nil, b.failed(ctx, dir, err)
+func (b *bucket) List(ctx context.Context, dir string, each func(File)) error {
+	for pages := b.client.Pages(remote.Query{Prefix: b.prefix + dir + "/"}); pages.More(); {
+		var page []remote.Version
+		if err := b.send(ctx, func() (err error) { page, err = pages.Next(ctx); return err }); err != nil {
+			return err
 		}
 		for _, o := range page {
-			names = append(names, strings.TrimPrefix(o.Key, b.prefix))
+			each(File{strings.TrimPrefix(o.Key, b.prefix), o.Modified})
 		}
 	}
-	slices.Sort(names)
-	return names, nil
+	return nil
 }
 
 // Sync implements Repository. A write that an S3 server has acknowledged is already durable.
 func (b *bucket) Sync(context.Context) error { return nil }
 
-// Lock implements Repository, but does nothing. S3 has no lock that is released when its holder
-// dies, so the operator must avoid concurrent backups.
-func (b *bucket) Lock() (release func(), err error) { return func() {}, nil }
+// Lock implements Repository. S3 has no lock that is released when its holder dies.
+func (b *bucket) Lock() (release func(), err error) { return nil, errors.ErrUnsupported }

@@ -65,21 +65,24 @@ type readPage func(ctx context.Context, l *list, page int) (*adminapi.Row, error
 // each iterates over the pages of a manifest. An inline manifest has one page.
 func (l *list) each(ctx context.Context, read readPage) iter.Seq2[page, error] {
 	return func(yield func(page, error) bool) {
-		if l.pages == 0 {
-			yield(page{hashes: l.hashes}, nil)
-			return
-		}
-		for n := range l.pages {
-			row, err := read(ctx, l, n)
-			var p record.Page
-			if err == nil {
-				p, err = record.DecodePage(row.Body)
-			}
-			if !yield(page{n, row, p.Hashes}, err) || err != nil {
+		for n := range max(l.pages, 1) {
+			if p, err := l.page(ctx, read, n); !yield(p, err) || err != nil {
 				return
 			}
 		}
 	}
+}
+
+func (l *list) page(ctx context.Context, read readPage, n int) (page, error) {
+	if l.pages == 0 {
+		return page{hashes: l.hashes}, nil
+	}
+	row, err := read(ctx, l, n)
+	if err != nil {
+		return page{}, err
+	}
+	p, err := record.DecodePage(row.Body)
+	return page{n, row, p.Hashes}, err
 }
 
 // page is one page of a manifest.

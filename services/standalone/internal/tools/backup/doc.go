@@ -14,4 +14,7 @@
 // Crash safety: a file appears under its final name only when it is complete and durable. The index
 // file that defines a backup is written last. Data that was copied before an interruption is not
 // copied again.
+//
+// Failures: every run records its items in a ledger (see outcomes.go), and goes on after an error that
+// concerns a single item. The summary, the exit code and the recorded status derive from the ledger.
 package backup

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	aead "github.com/tink-crypto/tink-go/v2/aead/subtle"
@@ -122,10 +121,6 @@ func (e *encrypted) Read(ctx context.Context, name string) ([]byte, error) {
 	return plain, nil
 }
 
-func (e *encrypted) Has(ctx context.Context, name string) (bool, error) {
-	return e.Repository.Has(ctx, e.stored(name))
-}
-
 func (e *encrypted) Write(ctx context.Context, name string, data []byte) error {
 	sealed, err := e.contents.Encrypt(data, []byte(name))
 	if err != nil {
@@ -138,13 +133,10 @@ func (e *encrypted) Remove(ctx context.Context, name string) error {
 	return e.Repository.Remove(ctx, e.stored(name))
 }
 
-func (e *encrypted) List(ctx context.Context, folder string) (names []string, err error) {
-	stored, err := e.Repository.List(ctx, folder)
-	for _, s := range stored {
-		if name, ok := e.original(s); ok {
-			names = append(names, name)
+func (e *encrypted) List(ctx context.Context, folder string, each func(File)) error {
+	return e.Repository.List(ctx, folder, func(f File) {
+		if name, ok := e.original(f.Name); ok {
+			each(File{name, f.Modified})
 		}
-	}
-	slices.Sort(names)
-	return names, err
+	})
 }

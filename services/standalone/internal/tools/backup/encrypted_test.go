@@ -28,7 +28,7 @@ func newEncrypted(t *testing.T) (raw, p Repository) {
 		p, err = encryptWith(t, raw, sealkey.New().Text())
 	}
 	if err == nil {
-		err = checkRepository(t.Context(), p, true)
+		err = initialize(t.Context(), p)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -42,10 +42,10 @@ func TestEncryptedFilesAreBoundToHiddenNames(t *testing.T) {
 	if err := errors.Join(p.Write(ctx, names[0], []byte("first secret")), p.Write(ctx, names[1], []byte("second secret"))); err != nil {
 		t.Fatal(err)
 	}
-	if listed, err := p.List(ctx, "blocks/00"); err != nil || !slices.Equal(listed, names) {
+	if listed, err := listNames(ctx, p, "blocks/00"); err != nil || !slices.Equal(listed, names) {
 		t.Errorf("listed %q, %v", listed, err)
 	}
-	stored, err := raw.List(ctx, "blocks/00")
+	stored, err := listNames(ctx, raw, "blocks/00")
 	if err != nil || len(stored) != 2 {
 		t.Fatalf("stored %q, %v", stored, err)
 	}
@@ -67,7 +67,7 @@ func TestBackupKeyMustFit(t *testing.T) {
 	raw, _ := newEncrypted(t)
 	plain, err := OpenRepository(t.TempDir(), nil)
 	if err == nil {
-		err = checkRepository(t.Context(), plain, true)
+		err = initialize(t.Context(), plain)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -82,13 +82,13 @@ func TestBackupKeyMustFit(t *testing.T) {
 	} {
 		p, err := encryptWith(t, c.place, c.keys)
 		if err == nil {
-			err = checkRepository(t.Context(), p, true)
+			err = initialize(t.Context(), p)
 		}
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}
 	}
-	if err := checkRepository(t.Context(), raw, true); err == nil || !strings.Contains(err.Error(), "--key-file") {
+	if err := initialize(t.Context(), raw); err == nil || !strings.Contains(err.Error(), "--key-file") {
 		t.Errorf("without the key: %v", err)
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"path"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -13,18 +15,36 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // The folders and files of a repository.
 const (
-	infoFile      = "hangar-backup.json"
-	backupsFolder = "backups"
-	rowsFolder    = "rows"
-	listsFolder   = "lists"
-	blocksFolder  = "blocks"
-	suffix        = ".zst"
+	infoFile       = "hangar-backup.json"
+	checkpointFile = "checkpoint" + suffix
+	damageFile     = "damaged" + suffix
+	locksFolder    = "locks"
+	backupsFolder  = "backups"
+	rowsFolder     = "rows"
+	listsFolder    = "lists"
+	blocksFolder   = "blocks"
+	suffix         = ".zst"
+	// hiddenSuffix ends the name of an index that releases up to 1.0 ignore.
+	hiddenSuffix = ".v2" + suffix
 )
+
+// dataFolders hold the files that backups share. Each kind refers only to the kinds before it.
+var dataFolders = []string{blocksFolder, listsFolder, rowsFolder}
+
+// checkpoint is the content of checkpointFile. An outdated or missing checkpoint only costs time.
+type checkpoint struct {
+	// Backup is a spare copy of the newest index, and File is the name of the original.
+	File   string `json:"file"`
+	Backup Backup `json:"backup"`
+	// Files is the digest of an inventory with which Backup is complete.
+	Files string `json:"files,omitempty"`
+}
 
 // The formats of a repository. A repository uses the lowest format that its backups allow.
 const (
@@ -51,14 +71,25 @@ type Backup struct {
 	Ended   time.Time `json:"ended"`
 	Cluster string    `json:"cluster"`
 	Region  string    `json:"region"`
+	// Lineage groups the backups of a store and of the stores that were restored from it. It is 0 for
+	// the repository's first store, and otherwise the number of the lineage's first backup.
+	Lineage int `json:"lineage,omitempty"`
+	// Restoring lists the restores into the store that were unfinished during the backup.
+	Restoring []adminapi.Restore `json:"restoring,omitempty"`
+	// Level is the feature level that a store needs to restore all of the backup. It is 0 in the backups
+	// of releases up to 1.0.
+	Level feature.Level `json:"level,omitempty"`
+	// Damage says why the index cannot be read. It is never stored.
+	Damage string `json:"damage,omitempty"`
 	// Objects counts current objects, and Versions counts noncurrent versions and delete markers.
 	// Bytes is the total size of the objects and versions. K2V items are not counted.
 	Objects  int64 `json:"objects"`
 	Versions int64 `json:"versions,omitempty"`
 	Bytes    int64 `json:"bytes"`
 	// Unreadable names the first few objects, as "BUCKET/KEY", that could not be copied because the
-	// store itself has lost some of their data.
+	// store itself has lost some of their data. Omitted counts all of them.
 	Unreadable []string `json:"unreadable,omitempty"`
+	Omitted    int64    `json:"omitted,omitempty"`
 	// Control holds the records of the control state, including secrets.
 	Control []control.Record `json:"control,omitempty"`
 	Buckets []Contents       `json:"buckets,omitempty"`
@@ -94,9 +125,6 @@ type trailer struct {
 	BLAKE3 string `json:"blake3"`
 }
 
-// errCorrupt means that a file fails its integrity check.
-var errCorrupt = errors.New("the file is corrupt; hangar backup --verify copies the data again if the store still has it")
-
 // packLines encodes values as compressed JSON Lines, followed by a trailer.
 func packLines[T any](values ...T) ([]byte, error) {
 	var b bytes.Buffer
@@ -110,13 +138,16 @@ func packLines[T any](values ...T) ([]byte, error) {
 	if err := enc.Encode(trailer{hex.EncodeToString(sum[:])}); err != nil {
 		return nil, err
 	}
+	if b.Len() > maxUnpackedBytes {
+		return nil, fmt.Errorf("a file of %d bytes could not be read back: the limit is %d", b.Len(), maxUnpackedBytes)
+	}
 	return pack(b.Bytes()), nil
 }
 
 func unpackLines[T any](packed []byte) (values []T, err error) {
 	b, err := unpack(packed)
 	if err != nil {
-		return nil, errors.Join(errCorrupt, err)
+		return nil, errCorrupt
 	}
 	end := bytes.LastIndexByte(bytes.TrimSuffix(b, []byte("\n")), '\n') + 1
 	var s trailer
@@ -128,7 +159,7 @@ func unpackLines[T any](packed []byte) (values []T, err error) {
 	for dec.More() {
 		var v T
 		if err := dec.Decode(&v); err != nil {
-			return nil, errors.Join(errCorrupt, err)
+			return nil, err
 		}
 		values = append(values, v)
 	}
@@ -138,6 +169,12 @@ func unpackLines[T any](packed []byte) (values []T, err error) {
 // shardedPath places a file in one of 256 subfolders, chosen by the first two hex digits of its
 // name.
 func shardedPath(folder, name string) string { return folder + "/" + name[:2] + "/" + name + suffix }
+
+// isSharded reports whether a name lies directly in a subfolder of shardedPath.
+func isSharded(name string) bool {
+	parts := strings.Split(name, "/")
+	return len(parts) == 3 && len(parts[1]) == 2 && parts[2] != ""
+}
 
 func blockFile(h object.Hash) string { return shardedPath(blocksFolder, h.String()) }
 
@@ -149,6 +186,20 @@ func rowsFile(name string) string { return shardedPath(rowsFolder, name) }
 
 // backupFile returns the name of a backup's index. Names sort by number.
 func backupFile(number int) string { return fmt.Sprintf("%s/%08d%s", backupsFolder, number, suffix) }
+
+func hiddenBackupFile(number int) string {
+	return strings.TrimSuffix(backupFile(number), suffix) + hiddenSuffix
+}
+
+// backupNumber returns the number in the name of an index, or 0 for any other file.
+func backupNumber(file string) int {
+	digits, _, _ := strings.Cut(path.Base(file), ".")
+	n, err := strconv.Atoi(digits)
+	if err != nil || file != backupFile(n) && file != hiddenBackupFile(n) {
+		return 0
+	}
+	return n
+}
 
 // nameOfRows returns the name of the file that holds the given rows. The file name is a hash of
 // only the rows' names and heads (metadata without the body), since rows with the same name and

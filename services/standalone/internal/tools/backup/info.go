@@ -5,69 +5,87 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/internal/shell"
 )
 
-// checkRepository verifies that p is a backup repository of a known format, and that an encrypted
-// repository was opened with the right key. If the parameter `create` is true, checkRepository
-// initializes a new repository.
-func checkRepository(ctx context.Context, p Repository, create bool) error {
-	a, err := readInfo(ctx, p)
-	_, key := unwrap(p)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && create:
-		return initRepository(ctx, p)
-	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s holds no backups: is the disk there? The first one is made with hangar backup %[1]s --new", p)
-	case err != nil:
-		return err
-	case a.Format != formatCurrent && a.Format != formatVersions:
-		return fmt.Errorf("%s holds backups of format %d, this version of hangar knows %d", p, a.Format, formatVersions)
-	case a.Key == key:
-		return nil
-	case key == "":
-		return fmt.Errorf("%s is encrypted with key %s: give the file of that key with --key-file", p, a.Key)
-	case a.Key == "":
-		return fmt.Errorf("%s holds backups that are not encrypted: leave out --key-file, or begin encrypted backups in another folder with --new", p)
-	}
-	return fmt.Errorf("%s is encrypted with key %s, and --key-file has key %s", p, a.Key, key)
-}
+// ErrNoRepository means that a location has not been initialized, or that its disk is not mounted.
+var ErrNoRepository = errors.New("holds no backups")
 
-// initRepository creates an empty repository.
-func initRepository(ctx context.Context, p Repository) error {
+// checkRepository verifies that p is a repository of a known format, and that it was opened with the
+// right key. It returns the format, or 0 if infoFile is damaged but an index proves the key right.
+func checkRepository(ctx context.Context, p Repository) (format int, err error) {
 	raw, key := unwrap(p)
-	if f, ok := raw.(*folder); ok {
-		if err := f.create(); err != nil {
-			return err
-		}
-	}
-	if key != "" {
-		return writeInfo(ctx, p, formatVersions)
-	}
-	return writeInfo(ctx, p, formatCurrent)
-}
-
-func readInfo(ctx context.Context, p Repository) (a repositoryInfo, err error) {
-	raw, _ := unwrap(p)
+	var a repositoryInfo
 	b, err := raw.Read(ctx, infoFile)
-	if err != nil {
-		return a, err
+	if err == nil && (json.Unmarshal(b, &a) != nil || a.Format < formatCurrent) {
+		err = errCorrupt
 	}
-	if err := json.Unmarshal(b, &a); err != nil {
-		return a, fmt.Errorf("%s of %s: %w", infoFile, p, err)
+	switch err = asDamage(ctx, infoFile, err); {
+	case errors.Is(err, errMissingFile):
+		err = fmt.Errorf("%s %w: is the disk there? The first one is made with hangar backup %s --new", p, ErrNoRepository, quoted(p.String()))
+	case isDamage(err):
+		err = fmt.Errorf("%s: %w", p, err)
+	case err != nil:
+		return 0, err
+	case a.Format > formatVersions:
+		return 0, fmt.Errorf("%s holds backups of format %d, this version of hangar knows %d", p, a.Format, formatVersions)
+	case a.Key == key:
+		return a.Format, nil
+	case key == "":
+		return 0, fmt.Errorf("%s is encrypted with key %s: give the file of that key with --key-file", p, a.Key)
+	case a.Key == "":
+		err = fmt.Errorf("%s holds backups that are not encrypted: leave out --key-file, or begin encrypted backups in another folder with --new", p)
+	default:
+		err = fmt.Errorf("%s is encrypted with key %s, and --key-file has key %s", p, a.Key, key)
 	}
-	return a, nil
+	if h, e := readHistory(ctx, p); e == nil && slices.ContainsFunc(h.backups, (*index).regular) {
+		return 0, nil
+	}
+	return 0, err
 }
 
-// writeInfo records the repository's format, unless it is already recorded.
-func writeInfo(ctx context.Context, p Repository, format int) error {
-	if a, err := readInfo(ctx, p); err == nil && a.Format == format {
+// requireFormat raises the repository's format if it is lower, and writes infoFile if it is missing.
+func (s *session) requireFormat(ctx context.Context, format int) error {
+	raw, key := unwrap(s.repository)
+	if key != "" || slices.ContainsFunc(s.backups, func(x *index) bool { return x.Versions > 0 && x.file == backupFile(x.Number) }) {
+		format = formatVersions
+	}
+	if s.format >= format {
 		return nil
 	}
-	raw, key := unwrap(p)
 	b, err := json.Marshal(repositoryInfo{format, key})
-	if err != nil {
-		return err
+	if err == nil {
+		err = raw.Write(ctx, infoFile, append(b, '\n'))
 	}
-	return raw.Write(ctx, infoFile, append(b, '\n'))
+	if err == nil {
+		s.format = format
+	}
+	return err
+}
+
+// indexFileFor chooses the name of a new index, so that no earlier release misreads the backup.
+func (s *session) indexFileFor(ctx context.Context, b *Backup) (string, error) {
+	fromEarlierRelease := func(x *index) bool { return x.Level == 0 }
+	switch {
+	case len(b.Restoring) > 0:
+		return hiddenBackupFile(b.Number), nil
+	case b.Versions == 0:
+		return backupFile(b.Number), nil
+	case s.format == formatCurrent && slices.ContainsFunc(s.backups, fromEarlierRelease):
+		// Release 0.3 would restore each version as an object. A higher format would prevent that, but
+		// would also lock the release out of its own backups.
+		return hiddenBackupFile(b.Number), nil
+	}
+	return backupFile(b.Number), s.requireFormat(ctx, formatVersions)
+}
+
+// quoted returns a location as an argument of a printed command.
+func quoted(location string) string {
+	if strings.HasPrefix(location, "s3://") {
+		return shell.Quote(location)
+	}
+	return shell.Path(location)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -17,13 +18,21 @@ type Progress struct {
 	Objects, Versions, Bytes int64
 	// Copied is the size of the blocks that were transferred because the destination lacked them.
 	Copied int64
+	// Records counts the restored buckets, names and access keys.
+	Records int64 `json:"-"`
+	// FilesVerified and FilesDeleted count the work of verifying and pruning.
+	FilesVerified, FilesDeleted int64 `json:"-"`
 }
 
 // counters are a Progress that is safe for concurrent use.
-type counters struct{ objects, versions, bytes, copied atomic.Int64 }
+type counters struct {
+	objects, versions, bytes, copied, records atomic.Int64
+	// level is the rowLevel of the rows that need more than the first feature level.
+	level atomic.Int64
+}
 
 func (c *counters) progress() Progress {
-	return Progress{c.objects.Load(), c.versions.Load(), c.bytes.Load(), c.copied.Load()}
+	return Progress{Objects: c.objects.Load(), Versions: c.versions.Load(), Bytes: c.bytes.Load(), Copied: c.copied.Load(), Records: c.records.Load()}
 }
 
 // count adds rows to the counters. The rows do not need to include their bodies.
@@ -35,6 +44,9 @@ func (c *counters) count(rows ...adminapi.Row) error {
 		head, err := record.DecodeObjectHead(rows[i].Head)
 		if err != nil {
 			return err
+		}
+		if l := rowLevel(&head); l > feature.Released {
+			c.level.Store(int64(l))
 		}
 		if c.bytes.Add(head.Size); len(rows[i].Sub) == 0 {
 			c.objects.Add(1)

@@ -1,16 +1,15 @@
 package backup
 
 import (
+	"cmp"
 	"context"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
-	"path"
+	"fmt"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/internal/ledger"
 )
 
 const (
@@ -21,9 +20,6 @@ const (
 	keepDailyFor = 31 * day
 	// keepLast is the number of newest backups that are kept regardless of their age.
 	keepLast = 3
-	// maxLive limits the number of block and manifest names that are held in memory while
-	// unreferenced files are deleted.
-	maxLive = 2 << 20
 )
 
 // expiredBackups returns the indexes of the backups to prune, given their start times in order.
@@ -52,170 +48,155 @@ func expiredBackups(began []time.Time, keep time.Duration) (drop []int) {
 	return drop
 }
 
-// prune deletes the expired backups, and the files that no remaining backup refers to.
-func prune(ctx context.Context, p Repository, keep time.Duration) (dropped, freed int, err error) {
-	numbers, err := Backups(ctx, p)
-	if err != nil {
-		return 0, 0, err
-	}
-	began := make([]time.Time, len(numbers))
-	for i, n := range numbers {
-		b, err := read(ctx, p, n)
-		if err != nil {
-			return 0, 0, err
-		}
-		began[i] = b.Began
-	}
-	drop := expiredBackups(began, keep)
-	if len(drop) == 0 {
-		return 0, 0, nil
-	}
-	for _, i := range drop {
-		if err := p.Remove(ctx, backupFile(numbers[i])); err != nil {
-			return dropped, 0, err
-		}
-		dropped++
-	}
-	if err := p.Sync(ctx); err != nil { // otherwise a crash could bring back an index whose files are deleted
-		return dropped, 0, err
-	}
-	files, err := rowFiles(ctx, p)
-	if err != nil {
-		return dropped, 0, err
-	}
-	freed, err = sweep(ctx, p, files, maxLive)
-	return dropped, freed, err
-}
-
-// rowFiles returns the row files of all backups.
-func rowFiles(ctx context.Context, p Repository) (map[string]bool, error) {
-	files := map[string]bool{}
-	numbers, err := Backups(ctx, p)
-	for _, n := range numbers {
-		b, err := read(ctx, p, n)
-		if err != nil {
-			return nil, err
-		}
-		for _, c := range b.Buckets {
-			for _, name := range c.Rows {
-				files[name] = true
+// expired returns the backups of a lineage to prune. The newest backup that lacks no object is kept.
+func (s *session) expired(lineage int, keep time.Duration) (drop []*index) {
+	var regular []*index
+	var began []time.Time
+	var lastComplete *index
+	for _, x := range s.backups {
+		if x.regular() && x.Lineage == lineage {
+			if regular, began = append(regular, x), append(began, x.Began); len(x.Unreadable) == 0 {
+				lastComplete = x
 			}
 		}
 	}
-	return files, err
+	newest := 0
+	for _, i := range expiredBackups(began, keep) {
+		if regular[i] != lastComplete {
+			drop, newest = append(drop, regular[i]), max(newest, regular[i].Number)
+		}
+	}
+	// A backup from the middle of a restore displaces no other backup, and expires with a later one.
+	for _, x := range s.backups {
+		if len(x.Restoring) > 0 && x.Lineage == lineage && x.Number < newest {
+			drop = append(drop, x)
+		}
+	}
+	return drop
 }
 
-// sweep deletes the files that no backup refers to. The given set must hold the row files of all
-// backups. The limit is the number of block and manifest names to hold in memory; a repository with
-// more names takes several passes.
-func sweep(ctx context.Context, p Repository, files map[string]bool, limit int) (freed int, err error) {
-	for first := 0; first < 256; {
-		l := liveSet{first: first, last: 255, limit: limit, names: map[uint64]bool{}}
-		for name := range files {
-			if err := l.add(ctx, p, name); err != nil {
-				return freed, err
+// Prune deletes the backups with the given numbers, the expired backups unless keep is 0, and all files
+// that no backup refers to. It needs neither a store nor free space.
+func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, onProgress func(Progress)) (ledger.Report, error) {
+	s := newSession(p)
+	defer report(onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
+	err := s.exclusively(ctx, false, func() error {
+		drop := slices.DeleteFunc(slices.Clone(s.backups), func(x *index) bool { return !slices.Contains(forget, x.Number) })
+		for _, n := range forget {
+			if !slices.ContainsFunc(drop, func(x *index) bool { return x.Number == n }) {
+				return fmt.Errorf("%s holds no backup %d: see hangar restore %s --list", p, n, quoted(p.String()))
 			}
 		}
-		for ; first <= l.last; first++ {
-			for _, folder := range []string{blocksFolder, listsFolder} {
-				n, err := removeUnneeded(ctx, p, folder, first, func(name string) bool { return l.names[namePrefix(name)] })
-				if freed += n; err != nil {
-					return freed, err
-				}
+		for _, head := range lineageHeads(s.backups) {
+			if keep > 0 {
+				drop = append(drop, s.expired(head.Lineage, keep)...)
 			}
 		}
-	}
-	for first := range 256 {
-		n, err := removeUnneeded(ctx, p, rowsFolder, first, func(name string) bool { return files[name] })
-		if freed += n; err != nil {
-			return freed, err
-		}
-	}
-	return freed, nil
-}
-
-// liveSet holds the first 8 bytes of the names of referenced blocks and manifests. The set covers
-// only names with a first byte in the range from liveSet.first to liveSet.last. If the set exceeds
-// its size limit, the range is narrowed, and a later pass handles the remaining names.
-type liveSet struct {
-	first, last, limit int
-	names              map[uint64]bool
-}
-
-// add marks the manifests and blocks that a row file refers to. Missing files are ignored.
-func (l *liveSet) add(ctx context.Context, p Repository, file string) error {
-	rows, err := readLines[adminapi.Row](ctx, p, rowsFile(file))
-	if errors.Is(err, errMissingFile) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	for i := range rows {
-		lists, err := listsOf(&rows[i])
-		if err != nil {
+		if err := s.takeInventory(ctx); err != nil {
 			return err
 		}
-		for i := range lists {
-			l.mark(lists[i].owner.Manifest[:])
-			for page, err := range lists[i].each(ctx, pagesIn(p)) {
-				if errors.Is(err, errMissingFile) {
-					break
-				}
-				if err != nil {
-					return err
-				}
-				for _, h := range page.all() {
-					l.mark(h[:])
-				}
-			}
+		return cmp.Or(s.prune(ctx, drop, true), s.saveDamage(ctx))
+	})
+	return s.log.Report(), err
+}
+
+func (s *session) dropIndex(ctx context.Context, x *index) error {
+	if s.checkpoint != nil && s.checkpoint.File == x.file { // its copy would bring the index back
+		if err := s.remove(ctx, checkpointFile); err != nil {
+			return err
 		}
+	}
+	if err := s.remove(ctx, x.file); err != nil {
+		return err
+	}
+	s.backups = slices.DeleteFunc(s.backups, func(other *index) bool { return other == x })
+	return nil
+}
+
+// unreadIndex returns an index that cannot be read, or nil.
+func (s *session) unreadIndex() *index {
+	if i := slices.IndexFunc(s.backups, func(x *index) bool { return x.err != nil }); i >= 0 {
+		return s.backups[i]
 	}
 	return nil
 }
 
-func (l *liveSet) mark(id []byte) {
-	if first := int(id[0]); first < l.first || first > l.last {
-		return
-	}
-	l.names[binary.BigEndian.Uint64(id)] = true
-	for len(l.names) > l.limit && l.last > l.first {
-		l.last = (l.first + l.last) / 2
-		for name := range l.names {
-			if int(name>>56) > l.last {
-				delete(l.names, name)
-			}
+// prune deletes backups, and then the files that no other backup refers to. Finding these files is
+// costly, so without the flag thorough it is done only if a row file has become unreferenced.
+func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error {
+	for _, x := range drop {
+		if err := s.recordDeletion(backupPruned, s.dropIndex(ctx, x)); err != nil {
+			return err
 		}
 	}
+	if x := s.unreadIndex(); x != nil { // any file may belong to it
+		if thorough || len(drop) > 0 {
+			s.log.Record(notPruned, failure("unused files", fmt.Errorf("%w; if %s stays unreadable, delete it with --forget %d", x.err, x, x.Number)))
+		}
+		return nil
+	}
+	live := slices.Sorted(slices.Values(s.rowFiles()))
+	if err := s.repository.List(ctx, rowsFolder, func(f File) {
+		_, referenced := slices.BinarySearch(live, f.Name)
+		thorough = thorough || !referenced
+	}); err != nil || !thorough {
+		return err
+	}
+	if err := s.repository.Sync(ctx); err != nil { // otherwise a crash could bring back an index without its files
+		return err
+	}
+	if certain, err := s.markNeeded(ctx, live); err != nil || !certain {
+		return err
+	}
+	return s.sweep(ctx)
 }
 
-// namePrefix returns the first 8 bytes of a hex name, for use as a key in a liveSet.
-func namePrefix(name string) uint64 {
-	var b [8]byte
-	if len(name) >= 16 {
-		_, _ = hex.Decode(b[:], []byte(name[:16])) // a malformed name is not referenced by any backup
-	}
-	return binary.BigEndian.Uint64(b[:])
+// markNeeded marks the files that the given row files refer to. The marks are uncertain if a row file or
+// a manifest cannot be read now, but may be readable later.
+func (s *session) markNeeded(ctx context.Context, rowFiles []string) (certain bool, err error) {
+	var blocked atomic.Bool
+	damage := s.files.damage()
+	err = forEach(ctx, parallelFiles, rowFiles, func(ctx context.Context, file string) error {
+		err := s.references(ctx, file, func(name string) bool {
+			why := damage[name]
+			gone := !s.files.is(name, present) && (why == nil || errors.Is(why, errCorrupt))
+			return s.files.set(name, needed) && !gone
+		})
+		if !isDamage(err) {
+			return err
+		}
+		blocked.Store(true)
+		s.log.Record(notPruned, failure("unused files", fmt.Errorf("%w; a backup with --verify replaces the file, or names the backups that need it", err)))
+		return nil
+	})
+	return !blocked.Load(), err
 }
 
-// removeUnneeded deletes unneeded files from the subfolder for names that start with the given
-// byte. Temporary files of interrupted writes in that subfolder are deleted too.
-func removeUnneeded(ctx context.Context, p Repository, folder string, first int, needed func(string) bool) (n int, err error) {
-	files, err := p.List(ctx, folder+"/"+hex.EncodeToString([]byte{byte(first)}))
-	if err != nil {
-		return 0, err
+// sweep deletes the files that are not marked as needed. Row files go last, so that the next run
+// notices an interrupted sweep.
+func (s *session) sweep(ctx context.Context) error {
+	var unused []string
+	if err := s.listData(ctx, func(name string) {
+		if !s.files.is(name, needed) {
+			unused = append(unused, name)
+		}
+	}); err != nil {
+		return err
 	}
-	for _, file := range files {
-		name, whole := strings.CutSuffix(path.Base(file), suffix)
-		if whole && needed(name) {
-			continue
-		}
-		if err := p.Remove(ctx, file); err != nil {
-			return n, err
-		}
-		if whole {
-			n++
-		}
+	return forEach(ctx, parallelBlocks, unused, func(ctx context.Context, name string) error {
+		return s.recordDeletion(fileFreed, s.remove(ctx, name))
+	})
+}
+
+// recordDeletion enters the result of deleting a file into the ledger, and returns the errors that
+// concern other files too.
+func (s *session) recordDeletion(success ledger.Outcome, err error) error {
+	if d, ok := errors.AsType[*damageError](err); ok {
+		s.log.Record(notPruned, failure(d.file, d.cause))
+		return nil
 	}
-	return n, nil
+	if err == nil {
+		s.log.Record(success, ledger.Item{})
+	}
+	return err
 }

@@ -1,36 +1,60 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/shared/wire/remote"
 )
 
 // Repository stores the files of backups. File names are slash-separated paths. Implementations are
 // safe for concurrent use.
 type Repository interface {
+	// Create prepares a location for its first file.
+	Create() error
 	// Read returns the content of a file, or fs.ErrNotExist.
 	Read(ctx context.Context, name string) ([]byte, error)
-	Has(ctx context.Context, name string) (bool, error)
-	// Write creates a file atomically. The file is durable after the next Sync.
+	// Write creates or replaces a file atomically. The file is durable after the next Sync.
 	Write(ctx context.Context, name string, data []byte) error
 	Remove(ctx context.Context, name string) error
-	// List returns the names of the files in a folder, sorted.
-	List(ctx context.Context, folder string) ([]string, error)
-	// Sync makes all earlier writes durable.
+	// List passes the files in a folder and in its subfolders to a callback, one at a time.
+	List(ctx context.Context, folder string, each func(File)) error
+	// Sync makes all earlier writes and removals durable.
 	Sync(ctx context.Context) error
 	// Lock excludes other writers until the returned function is called or the process exits.
+	// Errors: ErrLocked; errors.ErrUnsupported, if the caller must use a lease instead.
 	Lock() (release func(), err error)
 	String() string
+}
+
+// File is an entry of a listing.
+type File struct {
+	Name string
+	// Modified is the time of the last write by the repository's clock. It may be zero outside locksFolder.
+	Modified time.Time
+}
+
+// isFull reports whether a repository is out of space or quota.
+func isFull(err error) bool {
+	e, ok := errors.AsType[*remote.Error](err)
+	return ok && e.Full() || osfile.IsDiskFull(err) || errors.Is(err, syscall.EDQUOT)
+}
+
+// isReadOnly reports whether a repository has refused a write for lack of permission.
+func isReadOnly(err error) bool {
+	return osfile.IsReadOnlyDisk(err) || errors.Is(err, fs.ErrPermission) || remote.Status(err) == http.StatusForbidden
 }
 
 // OpenRepository opens a repository by name: a directory, or s3://BUCKET/PREFIX.
@@ -53,9 +77,9 @@ func (f *folder) String() string { return f.root }
 
 func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
 
-// create creates the root directory but not its parents, because a missing parent may mean that the
+// Create creates the root directory but not its parents, because a missing parent may mean that the
 // disk is not mounted.
-func (f *folder) create() error {
+func (f *folder) Create() error {
 	err := os.Mkdir(f.root, 0o700)
 	switch {
 	case errors.Is(err, fs.ErrExist):
@@ -68,14 +92,6 @@ func (f *folder) create() error {
 
 func (f *folder) Read(_ context.Context, name string) ([]byte, error) {
 	return os.ReadFile(f.path(name))
-}
-
-func (f *folder) Has(_ context.Context, name string) (bool, error) {
-	_, err := os.Stat(f.path(name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // Write implements Repository. Only the owner may read the files, because some files hold secrets.
@@ -96,10 +112,14 @@ func (f *folder) Write(_ context.Context, name string, data []byte) error {
 	if err := file.Rename(); err != nil {
 		return err
 	}
+	f.markDirty(dir)
+	return nil
+}
+
+func (f *folder) markDirty(dir string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.dirty[dir] = true
-	return nil
 }
 
 // makeDir creates a directory below the repository's root. makeDir fails if the root is missing, as
@@ -124,21 +144,30 @@ func (f *folder) Remove(_ context.Context, name string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	f.markDirty(filepath.Dir(f.path(name)))
 	return err
 }
 
-func (f *folder) List(_ context.Context, dir string) ([]string, error) {
+func (f *folder) List(ctx context.Context, dir string, each func(File)) error {
 	entries, err := os.ReadDir(f.path(dir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return nil
 	}
-	var names []string
-	for _, e := range entries {
-		if !e.IsDir() {
-			names = append(names, dir+"/"+e.Name())
+	f.markDirty(f.path(dir)) // an interrupted run may not have synced the files that are listed here
+	for i := 0; i < len(entries) && err == nil; i++ {
+		switch e, name := entries[i], dir+"/"+entries[i].Name(); {
+		case len(e.Name()) == 2 && !e.Type().IsRegular():
+			err = f.List(ctx, name, each)
+		case dir == locksFolder:
+			var info fs.FileInfo
+			if info, err = e.Info(); err == nil {
+				each(File{name, info.ModTime()})
+			}
+		case !e.IsDir():
+			each(File{Name: name})
 		}
 	}
-	return names, err
+	return cmp.Or(err, ctx.Err())
 }
 
 func (f *folder) Sync(context.Context) error {
@@ -159,14 +188,14 @@ func (f *folder) Lock() (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = osfile.TryLock(file)
-	if errors.Is(err, osfile.ErrLocked) {
-		file.Close()
-		return nil, fmt.Errorf("another backup writes to %s", f.root)
+	switch err = osfile.TryLock(file); {
+	case err == nil:
+		return func() { file.Close() }, nil
+	case errors.Is(err, osfile.ErrLocked):
+		err = ErrLocked
+	case errors.Is(err, syscall.ENOLCK):
+		err = errors.ErrUnsupported
 	}
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, syscall.ENOLCK) {
-		file.Close()
-		return nil, fmt.Errorf("lock %s: %w", f.root, err)
-	}
-	return func() { file.Close() }, nil
+	file.Close()
+	return nil, fmt.Errorf("%s: %w", f.root, err)
 }

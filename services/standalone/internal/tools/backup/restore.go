@@ -11,24 +11,22 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/domain/setting"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
-
-// noticeTimeout bounds the request that tells the cluster that a failed restore has ended.
-const noticeTimeout = 10 * time.Second
 
 // RestoreOptions select the backup and the data to restore.
 type RestoreOptions struct {
-	// AsOf selects the last backup that began no later than this time. The zero time selects the
-	// newest backup.
-	AsOf time.Time
+	// Number selects a backup, and AsOf the last backup that began no later than this time. If both are
+	// zero, the newest backup is restored.
+	Number int
+	AsOf   time.Time
 	// Bucket is the name or the id of a single bucket to restore. If Bucket is empty, the whole store
 	// is restored.
 	Bucket string
@@ -48,26 +46,22 @@ type RestoreOptions struct {
 type Restored struct {
 	Backup *Backup
 	Progress
-	// Written counts the rows that were added or replaced. KeptCount counts the rows that differ from
-	// the backup and were not overwritten. Kept names the first few objects that were not
-	// overwritten.
-	Written, KeptCount int64
-	Kept               []string
-	// Mended counts the objects that existed but were unreadable, and were repaired.
-	Mended int64
-	// Unreadable names the first few objects that have changed since the backup and are unreadable in
-	// their current state.
-	Unreadable []string
-	// Spoiled names the first few objects and row files that cannot be restored because the backup is
-	// corrupt.
+	// Ledger decides whether the restore has succeeded. The fields below repeat parts of it, for the
+	// scripts that read them.
+	Ledger ledger.Report
+	// Written counts the rows that were added or replaced, and Mended the repaired objects.
+	Written, Mended int64
+	// KeptCount counts the rows that have changed since the backup. Kept holds the first keys, and
+	// Unreadable the keys that are unreadable in their changed state.
+	KeptCount        int64
+	Kept, Unreadable []string
+	// Spoiled names the first objects and row files for which the backup is damaged.
 	Spoiled []string
-	// Unversioned counts noncurrent versions and delete markers that were left out, since their
-	// bucket has no versioning in the target cluster.
+	// Unversioned counts the versions that were left out because their bucket has no versioning.
 	Unversioned int64
 	// MissingKeys say which root keys the store needs to decrypt the backup's data.
 	MissingKeys []string
-	// Deleted names the records of access keys, tokens, buckets and aliases that were not restored
-	// because this cluster has deleted them.
+	// Deleted names the records that were not restored because this cluster has deleted them.
 	Deleted []string
 	// Set lists the buckets and access keys with settings that still differ from the backup.
 	Set []Differing
@@ -86,318 +80,206 @@ type restoreRun struct {
 	from    Repository
 	to      Store
 	options RestoreOptions
+	backup  *Backup
+	names   *bucketNames
 	slots   *semaphore.Weighted
+	log     *ledger.Ledger
 
 	counters
-	written, repaired, unversioned atomic.Int64
+	written atomic.Int64
 
-	mu          sync.Mutex
-	keptCount   int64    // guarded by mu
-	kept        []string // guarded by mu
-	unreadable  []string // guarded by mu
-	corrupt     []string // guarded by mu
-	missingKeys []string // guarded by mu
+	mu sync.Mutex
+	// absent holds the keys of the records that the store has refused or deleted. Guarded by mu while
+	// records are imported, like deleted and differing.
+	absent    map[string]bool
+	deleted   []string
+	differing []Differing
 }
 
-// Restore restores a backup into a store. Restore can be repeated after an interruption, and skips
-// data that the store already has.
-func Restore(ctx context.Context, from Repository, to Store, c RestoreOptions) (out Restored, err error) {
-	if err := checkRepository(ctx, from, false); err != nil {
+// Restore restores a backup into a store, and goes on after an item that fails. It can be repeated, and
+// skips data that the store already has. Until a restore has brought all of its data into the store,
+// the store's backups are marked, so that they do not take the place of the real one.
+func Restore(ctx context.Context, from Repository, to Store, o RestoreOptions) (out Restored, err error) {
+	s := newSession(from)
+	if err := s.open(ctx); err != nil {
 		return out, err
 	}
-	b, err := choose(ctx, from, c.AsOf)
+	store, err := to.records(ctx, afterAllRecords)
+	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || !e.Refused()) { // a token may be limited to imports
+		return out, err
+	}
+	x, err := s.choose(from, o, store.Cluster, &s.log)
 	if err != nil {
 		return out, err
 	}
-	records, buckets, err := b.selectBucket(c.Bucket)
-	if err != nil {
+	r := &restoreRun{from: from, to: to, options: o, log: &s.log, slots: semaphore.NewWeighted(parallelBlocks), absent: map[string]bool{}}
+	if r.backup, _, err = s.read(ctx, from, x.file); err != nil {
 		return out, err
 	}
-	out.Backup = b.Summary()
-	done, err := to.importRecords(ctx, adminapi.ControlRecords{Records: records, Revive: c.Revive || c.Bucket != "", Settings: c.Settings})
-	if err != nil {
+	if r.names, err = namesOf(r.backup.Control); err != nil {
 		return out, err
 	}
-	out.Deleted = done.Deleted
-	if out.Set, err = b.describe(done.Kept); err != nil {
-		return out, err
-	}
-	r := &restoreRun{from: from, to: to, options: c, slots: semaphore.NewWeighted(parallelBlocks)}
-	if c.Bucket == "" { // access keys, whose secrets need the root key, are restored only with the whole store
-		r.recordMissingKey(done.MissingKey)
-	}
-	stop := report(c.Progress, r.progress)
-	err = r.buckets(ctx, b, slices.DeleteFunc(slices.Clone(buckets), func(c Contents) bool {
-		return slices.Contains(done.Deleted, "bucket."+c.Bucket.String())
-	}))
+	stop := report(o.Progress, r.progress)
+	err = r.run(ctx)
 	stop()
-	out.Progress, out.Written, out.KeptCount, out.Kept = r.progress(), r.written.Load(), r.keptCount, r.kept
-	out.Mended, out.Unreadable, out.Spoiled = r.repaired.Load(), r.unreadable, r.corrupt
-	out.Unversioned, out.MissingKeys = r.unversioned.Load(), r.missingKeys
-	return out, err
+	return r.result(), err
 }
 
-// buckets restores buckets, and notifies the cluster at the start and at the end of the restore.
-// The end is also announced after a failure, because some rows may have been written.
-func (r *restoreRun) buckets(ctx context.Context, b *Backup, all []Contents) error {
-	notice := adminapi.RestoreNotice{BackupBegan: b.Began}
-	for _, c := range all {
-		notice.Buckets = append(notice.Buckets, c.Bucket)
+func (r *restoreRun) run(ctx context.Context) error {
+	records, buckets, err := r.selection()
+	if err != nil {
+		return err
 	}
-	err := r.to.notify(ctx, notice)
-	for i := 0; i < len(all) && err == nil; i++ {
-		err = r.bucket(ctx, b, all[i])
+	this := adminapi.Restore{Cluster: r.backup.Cluster, Backup: r.backup.Number, Source: r.from.String(), Prefix: r.options.Prefix}
+	if r.options.Bucket != "" {
+		this.Bucket = buckets[0].Bucket.String()
 	}
-	if notice.Ended = true; err != nil {
+	if _, err := r.to.importRows(ctx, adminapi.RowsImport{Begin: &this}); err != nil {
+		return err
+	}
+	r.recordGaps(buckets)
+	if err := r.importRecords(ctx, records); err != nil {
+		return err
+	}
+	buckets = slices.DeleteFunc(slices.Clone(buckets), func(c Contents) bool { return r.absent[bucketKey(c.Bucket)] })
+	if err = r.notify(ctx, buckets, false); err == nil {
+		err = r.buckets(ctx, records, buckets)
+	}
+	if err != nil { // the end is announced all the same, because some rows may have been written
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), noticeTimeout)
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
 	}
-	return cmp.Or(err, r.to.notify(ctx, notice))
+	if err := cmp.Or(err, r.notify(ctx, buckets, true)); err != nil {
+		return err
+	}
+	result := r.log.Report()
+	if result.Of(rowDamaged).Count+result.Of(itemRefused).Count+result.Of(newerUnread).Count+result.Of(backupPartial).Count > 0 {
+		r.log.Record(restoreOpen, ledger.Item{Name: "repeat it, or accept the store as it is with hangar restore " + quoted(this.Source) + " --abandon"})
+		return nil
+	}
+	if p := r.progress(); this.Prefix != "" && p.Objects+p.Versions == 0 {
+		r.log.Record(nothingMatched, ledger.Item{Name: "--prefix " + shell.Quote(this.Prefix)})
+	}
+	_, err = r.to.importRows(ctx, adminapi.RowsImport{Finish: &this})
+	return err
 }
 
-// selectBucket returns the control state records and row files to restore. An empty bucket name
-// selects everything. For a single bucket, the result has the bucket's record, its aliases and the
-// keyring, but no access keys, so that deleted keys stay deleted.
-func (b *Backup) selectBucket(bucket string) ([]control.Record, []Contents, error) {
-	if bucket == "" {
-		return b.Control, b.Buckets, nil
+// Abandon declares a store's unfinished restores finished, and returns them.
+func Abandon(ctx context.Context, s Store) ([]adminapi.Restore, error) {
+	store, err := s.records(ctx, afterAllRecords)
+	if err != nil || store.Restores == nil {
+		return nil, err
 	}
-	names, err := aliasesOf(b.Control)
-	if err != nil {
-		return nil, nil, err
-	}
-	id, ok := names[bucket]
-	if !ok {
-		if id, err = object.ParseBucketID(bucket); err != nil {
-			return nil, nil, fmt.Errorf("the backup of %s has no bucket %q", b.Began.Format(time.DateTime), bucket)
+	for _, r := range store.Restores.Unfinished {
+		if _, err := s.importRows(ctx, adminapi.RowsImport{Finish: &r}); err != nil {
+			return nil, err
 		}
 	}
-	i := slices.IndexFunc(b.Buckets, func(c Contents) bool { return c.Bucket == id })
-	if i < 0 {
-		return nil, nil, fmt.Errorf("the backup of %s has no bucket %q", b.Began.Format(time.DateTime), bucket)
+	return store.Restores.Unfinished, nil
+}
+
+// restoreCommand returns the command that repeats a restore.
+func restoreCommand(r adminapi.Restore) string {
+	text := fmt.Sprintf("hangar restore %s --backup %d", quoted(r.Source), r.Backup)
+	if r.Bucket != "" {
+		text += " --bucket " + shell.Quote(r.Bucket)
 	}
-	var records []control.Record
-	for _, r := range b.Control {
-		name, isName := strings.CutPrefix(r.Key, "alias.")
-		if control.IsKeyring(r.Key) || r.Key == "bucket."+id.String() || isName && names[name] == id {
-			records = append(records, r)
+	if r.Prefix != "" {
+		text += " --prefix " + shell.Quote(r.Prefix)
+	}
+	return text
+}
+
+// selection returns the control state records and the buckets to restore. For a single bucket, these
+// are its record, its aliases and the keyring, but no access keys, so that deleted keys stay deleted.
+func (r *restoreRun) selection() (records []control.Record, _ []Contents, err error) {
+	b, name := r.backup, r.options.Bucket
+	if name == "" {
+		return b.Control, b.Buckets, nil
+	}
+	id, ok := r.names.global[name]
+	if !ok {
+		id, err = object.ParseBucketID(name)
+	}
+	i := slices.IndexFunc(b.Buckets, func(c Contents) bool { return c.Bucket == id })
+	if i < 0 || err != nil {
+		return nil, nil, fmt.Errorf("the backup of %s has no bucket %q", b.Began.Format(time.DateTime), name)
+	}
+	for _, saved := range b.Control {
+		alias, isAlias := strings.CutPrefix(saved.Key, "alias.")
+		if control.IsKeyring(saved.Key) || saved.Key == bucketKey(id) || isAlias && r.names.global[alias] == id {
+			records = append(records, saved)
 		}
 	}
 	return records, b.Buckets[i : i+1], nil
 }
 
-// versioned reports whether a bucket had versioning when the backup began.
-func (b *Backup) versioned(id object.BucketID) (bool, error) {
-	i := slices.IndexFunc(b.Control, func(r control.Record) bool { return r.Key == "bucket."+id.String() })
-	if i < 0 {
-		return false, fmt.Errorf("backup %d has no record of bucket %s", b.Number, id)
+// recordGaps records the selected data that the backup is known to lack.
+func (r *restoreRun) recordGaps(buckets []Contents) {
+	selected := func(bucket string) bool {
+		return r.options.Bucket == "" || bucket == "" || bucket == buckets[0].Bucket.String()
 	}
-	bucket, err := control.DecodeBucket(b.Control[i])
-	return err == nil && bucket.Versioning != setting.Unversioned, err
-}
-
-func (r *restoreRun) bucket(ctx context.Context, b *Backup, c Contents) error {
-	if len(c.Rows) == 0 {
-		return nil
-	}
-	versioned, err := b.versioned(c.Bucket)
-	if err != nil {
-		return err
-	}
-	g, work := errgroup.WithContext(ctx)
-	g.SetLimit(parallelFiles)
-	for _, name := range c.Rows {
-		if work.Err() != nil {
-			break
-		}
-		g.Go(func() error { return r.file(work, c.Bucket, versioned, name) })
-	}
-	return cmp.Or(g.Wait(), ctx.Err())
-}
-
-// file restores the selected rows of one row file.
-func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned bool, name string) error {
-	all, err := readLines[adminapi.Row](ctx, r.from, rowsFile(name))
-	if err != nil {
-		return r.recordCorrupt(rowsFile(name), err)
-	}
-	var objects, items []adminapi.Row
-	for _, row := range all {
-		switch {
-		case row.Bucket != bucket || !r.wanted(&row):
-		case metaapi.Table(row.Table) != metaapi.Objects:
-			items = append(items, row)
-		case row.Version == nil && !versioned: // without versioning, every object is the null version
-			row.Version = row.Head
-			fallthrough
-		default:
-			objects = append(objects, row)
+	for _, unfinished := range r.backup.Restoring {
+		if selected(unfinished.Bucket) {
+			r.log.Record(backupPartial, ledger.Item{Name: "for the remaining data, run " + restoreCommand(unfinished)})
 		}
 	}
-	if err := r.restoreVersions(ctx, objects); err != nil {
-		return err
-	}
-	return r.write(ctx, items...)
-}
-
-// wanted reports whether a row is selected for the restore. K2V items are restored only with the
-// whole store, because the causality tokens of clients rely on an item never reverting to an older
-// state.
-func (r *restoreRun) wanted(row *adminapi.Row) bool {
-	if r.options.Bucket == "" {
-		return true
-	}
-	return metaapi.Table(row.Table) == metaapi.Objects && strings.HasPrefix(string(row.Key), r.options.Prefix)
-}
-
-// restoreVersions restores the rows of object versions, in the given order.
-func (r *restoreRun) restoreVersions(ctx context.Context, rows []adminapi.Row) error {
-	if err := r.count(rows...); err != nil {
-		return err
-	}
-	matches, err := r.to.match(ctx, rows)
-	if err != nil {
-		return err
-	}
-	var ready []adminapi.Row // rows that can be written without sending blocks first
-	for i := range rows {
-		row := &rows[i]
-		write, lists, err := r.plan(ctx, row, matches[i])
-		if err == nil && len(lists) > 0 {
-			err = r.withBlocks(ctx, row.Bytes, lists, func() error {
-				defer func() { ready = nil }()
-				return r.write(ctx, append(ready, *row)...)
-			})
-		} else if err == nil && write {
-			ready = append(ready, *row)
-		}
-		if err := r.recordCorrupt(describeRow(row), err); err != nil {
-			return fmt.Errorf("%q: %w", row.Key, err)
+	for _, name := range r.backup.Unreadable {
+		if bucket, key, _ := strings.Cut(name, "/"); selected(bucket) && strings.HasPrefix(key, r.options.Prefix) {
+			r.log.Record(rowOmitted, ledger.Item{Name: name})
 		}
 	}
-	return r.write(ctx, ready...)
+	// The objects that the index does not name may be among the selected ones.
+	r.log.Add(ledger.Group{Outcome: rowOmitted, Count: max(0, r.backup.Omitted-int64(len(r.backup.Unreadable)))})
 }
 
-// plan decides whether a row must be written, and which manifests and blocks must be sent first.
-func (r *restoreRun) plan(ctx context.Context, row *adminapi.Row, m adminapi.VersionMatch) (write bool, send []list, err error) {
-	switch {
-	case m.Obstacle == adminapi.RowUnversioned:
-		r.unversioned.Add(1)
-		return false, nil, nil
-	case m.Obstacle == adminapi.RowKept && !r.options.Overwrite:
-		return false, nil, r.recordKept(ctx, row)
-	}
-	r.recordMissingKey(m.MissingKey)
-	lists, err := listsOf(row)
-	if err != nil || m.Row == nil {
-		return true, lists, err
-	}
-	readable, err := r.checkCopy(ctx, m, lists)
-	switch {
-	case err != nil:
-		return false, nil, err
-	case !readable:
-		if row.Repair = m.MissingKey == ""; row.Repair {
-			return true, lists, nil
+// notify announces the beginning or the end of a restore. At the end, it records the buckets that have
+// no name in the store although they have one in the backup.
+func (r *restoreRun) notify(ctx context.Context, buckets []Contents, ended bool) error {
+	for more := true; more; more = len(buckets) > 0 {
+		n := min(len(buckets), maxRecordsPerRequest)
+		notice := adminapi.RestoreNotice{BackupBegan: r.backup.Began, Ended: ended && n == len(buckets)}
+		for _, c := range buckets[:n] {
+			notice.Buckets = append(notice.Buckets, c.Bucket)
 		}
-		return false, nil, nil
-	}
-	row.UpdateOnly = true
-	same := string(m.Row.Head) == string(row.Head) && (m.Row.Version == nil || string(m.Row.Version) == string(row.Version))
-	return !same || len(row.Sub) == 0 && len(m.Row.Sub) > 0, nil, nil
-}
-
-// checkCopy reports whether the store's copy of a version can be read. If the store's copy consists
-// of the same blocks as the version in the backup, any missing blocks are restored first.
-func (r *restoreRun) checkCopy(ctx context.Context, m adminapi.VersionMatch, saved []list) (readable bool, err error) {
-	if m.Row.Lost || m.Undecryptable && m.MissingKey == "" {
-		return false, nil
-	}
-	lists, err := listsOf(m.Row)
-	if err != nil {
-		return false, err
-	}
-	if !slices.EqualFunc(lists, saved, func(a, b list) bool { return a.owner == b.owner }) {
-		return r.readable(ctx, lists)
-	}
-	sent, err := r.content(ctx, saved)
-	if sent {
-		r.repaired.Add(1)
-	}
-	return err == nil, err
-}
-
-// write writes rows whose blocks are in the store, and counts the outcomes.
-func (r *restoreRun) write(ctx context.Context, rows ...adminapi.Row) error {
-	outcomes, err := r.to.write(ctx, r.options.Overwrite, rows...)
-	for i, outcome := range outcomes {
-		if rows[i].Repair {
-			r.repaired.Add(1)
+		answer, err := r.to.importRows(ctx, adminapi.RowsImport{Notice: &notice})
+		if err != nil {
+			return err
 		}
-		switch outcome {
-		case adminapi.RowWritten:
-			r.written.Add(1)
-		case adminapi.RowUnversioned:
-			r.unversioned.Add(1)
-		case adminapi.RowKept:
-			err = cmp.Or(err, r.recordKept(ctx, &rows[i]))
+		for _, id := range answer.Unnamed {
+			if name := r.names.shown[id]; ended && name != "" {
+				r.log.Record(bucketUnnamed, ledger.Item{Name: name, Detail: "name it with hangar bucket alias " + id.String() + " NAME"})
+			}
 		}
-	}
-	return err
-}
-
-// recordKept reports a row that has changed since the backup and is not overwritten. recordKept
-// also checks that the object is readable.
-func (r *restoreRun) recordKept(ctx context.Context, row *adminapi.Row) error {
-	isObject := metaapi.Table(row.Table) == metaapi.Objects
-	readable, err := true, error(nil)
-	if isObject {
-		readable, err = r.currentIsReadable(ctx, row.RowName)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.keptCount++; isObject && len(r.kept) < maxReported {
-		r.kept = append(r.kept, string(row.Key))
-	}
-	if err == nil && !readable && len(r.unreadable) < maxReported {
-		r.unreadable = append(r.unreadable, string(row.Key))
-	}
-	return err
-}
-
-// currentIsReadable reports whether the store can read the current version of an object.
-func (r *restoreRun) currentIsReadable(ctx context.Context, name adminapi.RowName) (bool, error) {
-	name.Sub = nil
-	now, err := r.to.rows(ctx, []adminapi.RowName{name})
-	if err != nil || now[0] == nil {
-		return err == nil, err
-	}
-	lists, err := listsOf(now[0])
-	if err != nil {
-		return false, err
-	}
-	return r.readable(ctx, lists)
-}
-
-func (r *restoreRun) recordMissingKey(advice string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if advice != "" && len(r.missingKeys) < maxReported && !slices.Contains(r.missingKeys, advice) {
-		r.missingKeys = append(r.missingKeys, advice)
-	}
-}
-
-// recordCorrupt adds an entry to the report if err means that the backup is corrupt or incomplete.
-// Any other error is returned.
-func (r *restoreRun) recordCorrupt(what string, err error) error {
-	if !errors.Is(err, errCorrupt) && !errors.Is(err, errMissingFile) {
-		return err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.corrupt) < maxReported {
-		r.corrupt = append(r.corrupt, what)
+		buckets = buckets[n:]
 	}
 	return nil
+}
+
+func (r *restoreRun) result() Restored {
+	l := r.log.Report()
+	keys := func(outcomes ...ledger.Outcome) (keys []string, count int64) {
+		for _, o := range outcomes {
+			count += l.Of(o).Count
+			for _, name := range l.Of(o).Names() {
+				_, key, _ := strings.Cut(name, "/")
+				keys = append(keys, key)
+			}
+		}
+		return keys, count
+	}
+	out := Restored{
+		Backup: r.backup.Summary(), Progress: r.progress(), Ledger: l, Written: r.written.Load(), Mended: l.Of(rowRepaired).Count,
+		Unversioned: l.Of(rowUnversioned).Count, Deleted: append([]string{}, r.deleted...), Set: r.differing,
+	}
+	out.Kept, out.KeptCount = keys(rowChanged, rowNotReplaced, rowUnreadable)
+	out.Unreadable, _ = keys(rowUnreadable)
+	out.Spoiled, _ = keys(rowDamaged)
+	for _, item := range l.Of(keyMissing).Items {
+		if !slices.Contains(out.MissingKeys, item.Detail) {
+			out.MissingKeys = append(out.MissingKeys, item.Detail)
+		}
+	}
+	return out
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"time"
 
@@ -105,20 +104,6 @@ func (r *restoreRun) content(ctx context.Context, lists []list) (sent bool, err 
 	return sent, nil
 }
 
-// pagesIn returns a function that reads manifest pages from a repository.
-func pagesIn(p Repository) readPage {
-	return func(ctx context.Context, l *list, page int) (*adminapi.Row, error) {
-		rows, err := readLines[adminapi.Row](ctx, p, listFile(l.owner.Manifest, page))
-		if err == nil && len(rows) != 1 {
-			err = errCorrupt
-		}
-		if err != nil {
-			return nil, err
-		}
-		return &rows[0], nil
-	}
-}
-
 // blocks ensures that the store has readable copies of the given blocks, and that the given
 // manifest references them. Only the blocks that the store cannot read are sent.
 func (r *restoreRun) blocks(ctx context.Context, owner blockapi.Owner, hashes []object.Hash) (sent bool, err error) {
@@ -147,34 +132,10 @@ func (r *restoreRun) blocks(ctx context.Context, owner blockapi.Owner, hashes []
 }
 
 func (r *restoreRun) block(ctx context.Context, owner blockapi.Owner, h object.Hash) error {
-	plain, err := readBlock(ctx, r.from, h)
+	plain, err := readBlock(ctx, r.from, blockFile(h))
 	if err != nil {
 		return err
 	}
 	r.copied.Add(int64(len(plain)))
 	return r.to.putBlock(ctx, owner, plain)
-}
-
-// errMissingFile means that a file that a backup refers to does not exist.
-var errMissingFile = errors.New("a file of the backup is missing")
-
-// readFile reads a file, and returns errMissingFile if it does not exist.
-func readFile(ctx context.Context, p Repository, name string) ([]byte, error) {
-	b, err := p.Read(ctx, name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w", name, errMissingFile)
-	}
-	return b, err
-}
-
-func readLines[T any](ctx context.Context, p Repository, name string) ([]T, error) {
-	b, err := readFile(ctx, p, name)
-	if err != nil {
-		return nil, err
-	}
-	values, err := unpackLines[T](b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return values, nil
 }

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -20,12 +23,23 @@ const callTimeout = 2 * time.Minute
 
 // Store accesses the cluster that is backed up or restored, through the Admin API. All operations
 // of a Store are idempotent. A Store is safe for concurrent use.
-type Store struct{ API *adminclient.Client }
+type Store struct {
+	API *adminclient.Client
+	// Waiting, unless nil, works like the callback of OnWait.
+	Waiting func(message string)
+}
+
+// errListGone means that the store no longer has a manifest row that an object refers to.
+var errListGone = errors.New("a manifest no longer exists")
 
 // call invokes an Admin API operation, and retries while the store is unavailable.
-func call[Out any](ctx context.Context, s Store, op string, in any) (out Out, err error) {
-	err = retry(ctx, func() error {
-		a, err := s.API.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: op, Body: in})
+func call[Out any](ctx context.Context, s Store, op string, in any) (Out, error) {
+	return callWithQuery[Out](ctx, s, op, nil, in)
+}
+
+func callWithQuery[Out any](ctx context.Context, s Store, op string, query url.Values, in any) (out Out, err error) {
+	err = s.retry(ctx, func() error {
+		a, err := s.API.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: op, Query: query, Body: in})
 		if err != nil {
 			return err
 		}
@@ -34,7 +48,7 @@ func call[Out any](ctx context.Context, s Store, op string, in any) (out Out, er
 	return out, err
 }
 
-func retry(ctx context.Context, do func() error) error {
+func (s Store) retry(ctx context.Context, do func() error) error {
 	began := time.Now()
 	for backoff := patience.NewBackoff(100*time.Millisecond, 5*time.Second); ; {
 		err := do()
@@ -42,14 +56,44 @@ func retry(ctx context.Context, do func() error) error {
 		if !ok || !e.Unreachable() || time.Since(began) > callTimeout {
 			return err
 		}
+		if s.Waiting != nil && time.Since(began) > time.Second {
+			s.Waiting("Waiting for the store: " + err.Error())
+		}
 		if err := backoff.Sleep(ctx); err != nil {
 			return err
 		}
 	}
 }
 
-func (s Store) records(ctx context.Context) (adminapi.ControlRecords, error) {
-	return call[adminapi.ControlRecords](ctx, s, "ExportControlRecords", nil)
+// Positions in the control state, whose records are sorted by key.
+const (
+	beforeAllRecords = "-"
+	afterAccessKeys  = "key/" // the keyring follows
+	afterAllRecords  = "~"
+)
+
+// records reads the control state from a position on. Release 1.0 always returns all of it.
+func (s Store) records(ctx context.Context, after string) (adminapi.ControlRecords, error) {
+	var all []control.Record
+	for {
+		page, err := callWithQuery[adminapi.ControlRecords](ctx, s, "ExportControlRecords", url.Values{"after": {after}}, nil)
+		if !page.More && page.Restores == nil {
+			return page, err
+		}
+		if all = append(all, page.Records...); !page.More || len(page.Records) == 0 {
+			page.Records = all
+			return page, err
+		}
+		after = all[len(all)-1].Key
+	}
+}
+
+// recordBackup sends the outcome of a backup to the store, even after an interrupt.
+func (s Store) recordBackup(ctx context.Context, r adminv2.BackupReport) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	_, err := s.API.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "RecordBackup", Body: r})
+	return err
 }
 
 func (s Store) importRecords(ctx context.Context, in adminapi.ControlRecords) (adminapi.ImportedRecords, error) {
@@ -104,7 +148,7 @@ func (s Store) match(ctx context.Context, rows []adminapi.Row) ([]adminapi.Versi
 	}
 	out := make([]adminapi.VersionMatch, 0, len(rows))
 	for len(out) < len(rows) {
-		some := batch(heads[len(out):])
+		some := batches(heads[len(out):], maxRowsPerRequest, rowBytes)[0]
 		got, err := call[adminapi.Rows](ctx, s, "ExportRows", adminapi.RowsRequest{Match: some})
 		if err != nil {
 			return nil, err
@@ -120,9 +164,8 @@ func (s Store) match(ctx context.Context, rows []adminapi.Row) ([]adminapi.Versi
 // write writes rows and returns their outcomes. After an error, the result holds the outcomes of
 // the earlier batches.
 func (s Store) write(ctx context.Context, overwrite bool, rows ...adminapi.Row) (out []adminapi.Outcome, err error) {
-	for len(out) < len(rows) {
-		some := batch(rows[len(out):])
-		done, err := call[adminapi.ImportedRows](ctx, s, "ImportRows", adminapi.RowsImport{Rows: some, Overwrite: overwrite})
+	for _, some := range batches(rows, maxRowsPerRequest, rowBytes) {
+		done, err := s.importRows(ctx, adminapi.RowsImport{Rows: some, Overwrite: overwrite})
 		if err != nil {
 			return out, err
 		}
@@ -134,29 +177,30 @@ func (s Store) write(ctx context.Context, overwrite bool, rows ...adminapi.Row) 
 	return out, nil
 }
 
-// notify announces the beginning or the end of a restore.
-func (s Store) notify(ctx context.Context, n adminapi.RestoreNotice) error {
-	_, err := call[adminapi.ImportedRows](ctx, s, "ImportRows", adminapi.RowsImport{Notice: &n})
-	return err
+func (s Store) importRows(ctx context.Context, in adminapi.RowsImport) (adminapi.ImportedRows, error) {
+	return call[adminapi.ImportedRows](ctx, s, "ImportRows", in)
 }
 
-// batch returns as many leading rows as fit into one request.
-func batch(rows []adminapi.Row) []adminapi.Row {
+// batches splits items into requests of limited count and size.
+func batches[T any](items []T, maxItems int, sizeOf func(T) int) (all [][]T) {
 	const maxBytes = 4 << 20 // well below the Admin API's limit for a request
-	n := 0
-	for size := 0; n < len(rows) && n < maxRowsPerRequest && (n == 0 || size+rowBytes(rows[n]) < maxBytes); n++ {
-		size += rowBytes(rows[n])
+	for len(items) > 0 {
+		n := 0
+		for size := 0; n < len(items) && n < maxItems && (n == 0 || size+sizeOf(items[n]) < maxBytes); n++ {
+			size += sizeOf(items[n])
+		}
+		all, items = append(all, items[:n]), items[n:]
 	}
-	return rows[:n]
+	return all
 }
 
 func rowBytes(r adminapi.Row) int {
 	return len(r.Key) + len(r.Sub) + len(r.Head) + len(r.Version) + len(r.Body) + 64
 }
 
-// block reads a block. If the store lacks it, the error satisfies isNotFound.
+// block reads a block. If the store lacks it, the error satisfies concernsItem.
 func (s Store) block(ctx context.Context, h object.Hash) (plain []byte, err error) {
-	err = retry(ctx, func() error {
+	err = s.retry(ctx, func() error {
 		plain, _, err = s.API.Raw(ctx, adminclient.Request{
 			Method: http.MethodGet, Operation: "ExportBlock", Query: url.Values{"hash": {h.String()}},
 		})
@@ -170,7 +214,7 @@ func (s Store) putBlock(ctx context.Context, o blockapi.Owner, plain []byte) err
 		"bucketId": {o.Bucket.String()}, "key": {o.Key}, "version": {o.Version.String()},
 		"manifest": {o.Manifest.String()}, "part": {strconv.Itoa(int(o.Part))},
 	}
-	return retry(ctx, func() error {
+	return s.retry(ctx, func() error {
 		_, _, err := s.API.Raw(ctx, adminclient.Request{Method: http.MethodPost, Operation: "ImportBlock", Query: query, Octets: plain})
 		return err
 	})
@@ -205,8 +249,11 @@ func (s Store) listPage(ctx context.Context, l *list, page int) (*adminapi.Row, 
 	return rows[0], nil
 }
 
-// isNotFound reports whether err is a 404 response of the Admin API.
-func isNotFound(err error) bool {
+// concernsItem reports whether the store has failed a request because of its content, so that other
+// requests may succeed.
+func concernsItem(err error) bool {
 	e, ok := errors.AsType[*adminclient.Error](err)
-	return ok && e.Missing()
+	return ok && slices.Contains([]int{
+		http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusInternalServerError,
+	}, e.Status)
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -24,52 +25,51 @@ func listed(key string, hashes record.Hashes) adminapi.Row {
 	}
 }
 
-// A sweep deletes exactly the unreferenced files, even with a small memory limit.
+// A sweep deletes exactly the unreferenced files.
 func TestSweepKeepsWhatIsNeeded(t *testing.T) {
 	ctx := context.Background()
-	for _, limit := range []int{1, 20} {
-		t.Run(fmt.Sprint(limit), func(t *testing.T) {
-			p, err := OpenRepository(t.TempDir(), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			random := rand.NewChaCha8([32]byte{byte(limit)})
-			needed := map[object.Hash]bool{}
-			files := map[string]bool{}
-			for f := range 4 {
-				var rows []adminapi.Row
-				for o := range 5 {
-					var hashes record.Hashes
-					for i := range 16 {
-						var h object.Hash
-						_, _ = random.Read(h[:]) // never fails
-						if needed[h] = i%2 == 0; needed[h] {
-							hashes = append(hashes, h[:]...)
-						}
-						if err := p.Write(ctx, blockFile(h), []byte("x")); err != nil {
-							t.Fatal(err)
-						}
-					}
-					rows = append(rows, listed(fmt.Sprintf("%d-%d", f, o), hashes))
+	p, err := OpenRepository(t.TempDir(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	random := rand.NewChaCha8([32]byte{1})
+	wanted := map[object.Hash]bool{}
+	var files []string
+	for f := range 4 {
+		var rows []adminapi.Row
+		for o := range 5 {
+			var hashes record.Hashes
+			for i := range 16 {
+				var h object.Hash
+				_, _ = random.Read(h[:]) // never fails
+				if wanted[h] = i%2 == 0; wanted[h] {
+					hashes = append(hashes, h[:]...)
 				}
-				packed, err := packLines(rows...)
-				if err != nil {
+				if err := p.Write(ctx, blockFile(h), []byte("x")); err != nil {
 					t.Fatal(err)
 				}
-				name := nameOfRows(rows)
-				if files[name] = true; p.Write(ctx, rowsFile(name), packed) != nil {
-					t.Fatal("no file of rows")
-				}
 			}
-			freed, err := sweep(ctx, p, files, limit)
-			if err != nil || freed != 4*5*8 {
-				t.Errorf("%d files removed, want %d: %v", freed, 4*5*8, err)
-			}
-			for h, need := range needed {
-				if there, err := p.Has(ctx, blockFile(h)); err != nil || there != need {
-					t.Fatalf("block %s: needed %v, there %v, %v", h, need, there, err)
-				}
-			}
-		})
+			rows = append(rows, listed(fmt.Sprintf("%d-%d", f, o), hashes))
+		}
+		packed, err := packLines(rows...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		name := nameOfRows(rows)
+		if files = append(files, name); p.Write(ctx, rowsFile(name), packed) != nil {
+			t.Fatal("no file of rows")
+		}
+	}
+	s := newSession(p)
+	s.history = &history{backups: []*index{newIndex("", &Backup{Buckets: []Contents{{Rows: files}}})}}
+	err = cmp.Or(s.takeInventory(ctx), s.prune(ctx, nil, true))
+	freed := s.log.Report().Of(fileFreed).Count
+	if err != nil || freed != 4*5*8 {
+		t.Errorf("%d files removed, want %d: %v", freed, 4*5*8, err)
+	}
+	for h, need := range wanted {
+		if _, err := p.Read(ctx, blockFile(h)); (err == nil) != need {
+			t.Fatalf("block %s: needed %v, %v", h, need, err)
+		}
 	}
 }

@@ -5,43 +5,36 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/rows/record"
-)
-
-const (
-	// parallelFiles is the number of row files that are processed concurrently. parallelBlocks limits
-	// the blocks in memory.
-	parallelFiles  = 4
-	parallelBlocks = 8
-	// maxReadAttempts limits how often an object that keeps changing is read again.
-	maxReadAttempts = 10
-	// maxReported limits the number of object names in each list of a report.
-	maxReported = 100
 )
 
 // Options of a backup.
 type Options struct {
-	// New allows the backup to initialize an empty repository.
+	// Init allows the backup to initialize an empty repository.
+	Init bool
+	// New is like Init. It also allows a backup beside those of another store, and a backup of a store
+	// that has become empty.
 	New bool
 	// Keep is how long backups are kept; 0 keeps all backups.
 	Keep time.Duration
-	// Check makes the backup verify the repository first. Corrupt or missing data is copied again if
-	// the store still has it.
-	Check bool
+	// Verify selects files that are read back first. Damaged data is copied again if the store still
+	// has it.
+	Verify Share
 	// CurrentOnly leaves out noncurrent versions and delete markers.
 	CurrentOnly bool
+	// Level, unless 0, is the feature level of an older release that must be able to restore the backup.
+	Level feature.Level
 	// Progress, if not nil, is called periodically. The callback must not block.
 	Progress func(Progress)
 }
@@ -50,365 +43,299 @@ type Options struct {
 type Taken struct {
 	Backup *Backup
 	Progress
-	// Damaged counts the corrupt files that Options.Check found. Lacking counts the row files that
-	// are still incomplete after the backup, which means that older backups are incomplete.
-	Damaged, Lacking int
-	// Dropped counts the pruned backups, and Freed counts the files that pruning deleted.
-	Dropped, Freed int
+	// Ledger decides whether the run has succeeded. The counts below are derived from it.
+	Ledger ledger.Report
+	// Damaged counts the damaged files, and Lacking the backups that are still incomplete.
+	Damaged, Lacking int64
+	// Dropped counts the pruned backups, and Freed the files that pruning deleted.
+	Dropped, Freed int64
 }
 
 // backupRun is the state of one call of Take.
 type backupRun struct {
-	from  Store
-	to    Repository
-	known map[string]bool // row files of the previous backup
-	empty bool            // a backup of an empty store is allowed
-	slots *semaphore.Weighted
-	// currentOnly is a copy of Options.CurrentOnly.
-	currentOnly bool
+	*session
+	from    Store
+	options Options
+	names   *bucketNames
+	// known holds the row files that are complete with their manifests and blocks.
+	known map[string]bool
+	// mayBeEmpty allows a backup without any rows.
+	mayBeEmpty bool
+	slots      *semaphore.Weighted
+	// written is the new backup, once it is durable.
+	written *index
 
+	// counters and attempt start again when the copy is repeated after pruning.
 	counters
-
-	mu         sync.Mutex
-	unreadable []string // guarded by mu
+	attempt *ledger.Ledger
 }
 
-// Take backs up a store, and then prunes old backups.
+// Take verifies a share of a repository, backs up a store, prunes old backups, and records the result
+// in the store. An error means that no backup was written; all other failures are in Taken.Ledger.
 func Take(ctx context.Context, from Store, to Repository, o Options) (out Taken, err error) {
-	if err := checkRepository(ctx, to, o.New); err != nil {
-		return out, err
-	}
-	release, err := to.Lock()
-	if err != nil {
-		return out, err
-	}
-	defer release()
-	t := &backupRun{from: from, to: to, known: map[string]bool{}, currentOnly: o.CurrentOnly, slots: semaphore.NewWeighted(parallelBlocks)}
-	b, err := t.newBackup(ctx)
-	if err != nil {
-		return out, err
-	}
-	t.empty = o.New || len(t.known) == 0
-	var found checkResult
-	if o.Check {
-		if found, err = check(ctx, to); err != nil {
-			return out, err
-		}
-		maps.DeleteFunc(t.known, func(name string, _ bool) bool { return found.incomplete[name] })
-	}
-	stop := report(o.Progress, t.progress)
-	err = t.take(ctx, b)
+	o.CurrentOnly = o.CurrentOnly || o.Level != 0 && o.Level < feature.Identities
+	t := &backupRun{session: newSession(to), from: from, options: o, slots: semaphore.NewWeighted(parallelBlocks)}
+	t.pages = t.readPage
+	stop := report(o.Progress, func() Progress { return t.withFileCounts(t.progress()) })
+	err = t.exclusively(ctx, o.New || o.Init, func() error { return t.run(ctx) })
 	stop()
-	out.Backup, out.Progress = b.Summary(), t.progress()
-	if err != nil {
-		return out, err
-	}
-	if out.Damaged = found.corrupt; len(found.incomplete) > 0 {
-		if out.Lacking, err = countIncomplete(ctx, to, found.incomplete); err != nil {
-			return out, err
+	if t.written != nil {
+		if out.Backup = t.written.Backup; err != nil {
+			t.log.Record(upkeepFailed, failure(to.String(), err))
 		}
+		err = nil
+	} else if isFull(err) {
+		err = fmt.Errorf("%w; to free space, pass a shorter --keep, or delete backups with --forget NUMBER", err)
 	}
-	if o.Keep == 0 {
-		return out, nil
+	if err := from.recordBackup(ctx, statusOf(to, out.Backup, t.log.Report(), err)); err != nil {
+		t.log.Record(notRecorded, failure("the console will not show this backup", err))
 	}
-	out.Dropped, out.Freed, err = prune(ctx, to, o.Keep)
+	r := t.log.Report()
+	out.Ledger, out.Progress = r, t.withFileCounts(t.progress())
+	out.Damaged, out.Lacking, out.Dropped, out.Freed = r.Of(fileDamaged).Count, r.Of(backupBroken).Count, r.Of(backupPruned).Count, r.Of(fileFreed).Count
 	return out, err
 }
 
-// newBackup returns the index for the next backup, and records the row files of the previous backup
-// in t.known.
-func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
-	next := &Backup{Number: 1, Began: time.Now().UTC()}
-	before, err := Backups(ctx, t.to)
-	if err != nil || len(before) == 0 {
-		return next, err
+// statusOf returns the status that the store records for a run.
+func statusOf(to Repository, b *Backup, r ledger.Report, err error) adminv2.BackupReport {
+	if err != nil {
+		return adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: to.String(), Error: err.Error()}
 	}
-	last, err := read(ctx, t.to, before[len(before)-1])
+	status := adminv2.BackupReport{Result: adminv2.BackupComplete, Destination: to.String(), Objects: b.Objects, Bytes: b.Bytes}
+	if err := r.Err(); err != nil {
+		status.Result, status.Error = adminv2.BackupPartial, err.Error()
+	}
+	return status
+}
+
+// readPage reads a manifest from the store if it is still there, which saves a billed request.
+func (t *backupRun) readPage(ctx context.Context, l *list, page int) (*adminapi.Row, error) {
+	row, err := t.from.listPage(ctx, l, page)
+	if errors.Is(err, errListGone) || concernsItem(err) {
+		return pagesIn(t.repository)(ctx, l, page)
+	}
+	return row, err
+}
+
+func (t *backupRun) run(ctx context.Context) error {
+	b, err := t.newBackup(ctx)
+	if err != nil {
+		return err
+	}
+	if err := t.takeInventory(ctx); err != nil {
+		return err
+	}
+	verify := t.options.Verify
+	if verify.Of > 0 {
+		if err := t.verifyShare(ctx, verify); err != nil {
+			return err
+		}
+	}
+	// Checking the backups reads all row files, so a series of partial verifications does it once.
+	check := verify.Of > 0 && (verify.Index == 0 || !t.matchesCheckpoint() || len(t.savedDamage) > 0 || t.unreadIndex() != nil)
+	if err = t.take(ctx, b); isFull(err) && t.prunes(b) {
+		if e := t.prune(ctx, t.expired(b.Lineage, t.options.Keep), true); e != nil || t.log.Report().Of(fileFreed).Count == 0 {
+			return errors.Join(err, e, t.log.Report().Err())
+		}
+		err = t.take(ctx, b)
+	}
+	if err != nil {
+		return err
+	}
+	return t.upkeep(ctx, b, check)
+}
+
+func (t *backupRun) prunes(b *Backup) bool { return t.options.Keep > 0 && len(b.Restoring) == 0 }
+
+// matchesCheckpoint reports whether the repository has exactly the files that the last backup left.
+func (t *backupRun) matchesCheckpoint() bool {
+	digest, _ := t.files.digest()
+	return t.checkpoint != nil && t.checkpoint.Files == digest
+}
+
+// newBackup begins the index of the next backup, unless the repository is not one for this store.
+func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
+	b := &Backup{Number: 1, Began: time.Now().UTC()}
+	if len(t.backups) > 0 {
+		b.Number = t.backups[len(t.backups)-1].Number + 1
+	}
+	store, err := t.from.records(ctx, beforeAllRecords)
 	if err != nil {
 		return nil, err
 	}
-	next.Number = last.Number + 1
-	for _, c := range last.Buckets {
-		for _, name := range c.Rows {
-			t.known[name] = true
+	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
+	b.noteRestores(store.Restores)
+	if t.names, err = namesOf(b.Control); err != nil {
+		return nil, err
+	}
+	if t.options.Level != 0 {
+		b.Control = t.downgradeRecords(b.Control)
+		if t.names, err = namesOf(b.Control); err != nil {
+			return nil, err
 		}
 	}
-	return next, nil
+	switch last, others := t.predecessor(store), lineageHeads(t.backups); {
+	case last != nil:
+		b.Lineage, t.mayBeEmpty = last.Lineage, len(last.rows) == 0
+	case len(others) > 0 && !t.options.New:
+		return nil, fmt.Errorf("%s holds the backups of another store (cluster %s): restore them with hangar restore %s, choose another location, or pass --new to keep the backups of both stores there",
+			t.repository, others[0].Cluster, quoted(t.repository.String()))
+	case len(t.backups) > 0:
+		b.Lineage = b.Number
+	default:
+		t.mayBeEmpty = true
+	}
+	return b, t.refuseOwnBucket(ctx)
 }
 
-func (t *backupRun) take(ctx context.Context, b *Backup) error {
-	records, err := t.from.records(ctx)
-	if err != nil {
-		return err
-	}
-	b.Cluster, b.Region, b.Control = records.Cluster, records.Region, records.Records
-	buckets, err := bucketsOf(records.Records)
-	if err != nil {
-		return err
-	}
-	for _, id := range buckets {
-		c, err := t.bucket(ctx, id)
-		if err != nil {
-			return err
-		}
-		b.Buckets = append(b.Buckets, c)
-	}
-	if !t.empty && !slices.ContainsFunc(b.Buckets, func(c Contents) bool { return len(c.Rows) > 0 }) {
-		// The store is probably a new cluster that has not been restored yet. A backup of the empty
-		// store would become the newest backup.
-		return fmt.Errorf("the store is empty, but the last backup in %s is not: restore it with hangar restore %[1]s, or pass --new to back up the empty store", t.to)
-	}
-	if err := t.newestKeyring(ctx, b); err != nil {
-		return err
-	}
-	b.Ended, b.Unreadable = time.Now().UTC(), t.unreadable
-	b.Objects, b.Versions, b.Bytes = t.objects.Load(), t.versions.Load(), t.bytes.Load()
-	if b.Versions > 0 { // older Hangar versions would restore each version as an object
-		if err := writeInfo(ctx, t.to, formatVersions); err != nil {
-			return err
+// noteRestores adds the store's unfinished restores to b.Restoring.
+func (b *Backup) noteRestores(r *adminapi.Restores) {
+	for _, restore := range cmp.Or(r, &adminapi.Restores{}).Unfinished {
+		if !slices.Contains(b.Restoring, restore) {
+			b.Restoring = append(b.Restoring, restore)
 		}
 	}
-	if err := t.to.Sync(ctx); err != nil { // the data must be durable before the index that refers to it
-		return err
-	}
-	packed, err := packLines(b)
-	if err != nil {
-		return err
-	}
-	if err := t.to.Write(ctx, backupFile(b.Number), packed); err != nil {
-		return err
-	}
-	return t.to.Sync(ctx)
 }
 
-// newestKeyring updates the backup's keyring after all rows have been read, because some rows may
-// be encrypted with a key that was created during the backup. Keys are never removed from a
-// keyring, so the newest keyring still decrypts the older records.
-func (t *backupRun) newestKeyring(ctx context.Context, b *Backup) error {
-	now, err := t.from.records(ctx)
-	isKeyring := func(r control.Record) bool { return control.IsKeyring(r.Key) }
-	if i := slices.IndexFunc(now.Records, isKeyring); err == nil && i >= 0 {
-		b.Control = append(slices.DeleteFunc(b.Control, isKeyring), now.Records[i])
+// refuseOwnBucket fails if the repository is inside the store. A store has many addresses, so the
+// proof is that the store contains this run's lock file.
+func (t *backupRun) refuseOwnBucket(ctx context.Context) error {
+	raw, _ := unwrap(t.repository)
+	b, ok := raw.(*bucket)
+	if !ok || t.lease.current == "" {
+		return nil
+	}
+	ids := t.names.local[b.bucket]
+	if id, ok := t.names.global[b.bucket]; ok {
+		ids = append(ids, id)
+	} else if id, err := object.ParseBucketID(b.bucket); err == nil {
+		ids = append(ids, id)
+	}
+	var locks []adminapi.RowName
+	for _, id := range ids {
+		locks = append(locks, adminapi.RowName{Table: uint8(metaapi.Objects), Bucket: id, Key: []byte(b.prefix + t.lease.current)})
+	}
+	rows, err := t.from.rows(ctx, locks)
+	if cmp.Or(rows...) != nil {
+		return fmt.Errorf("%s is in this store itself, and would be lost with it: set AWS_ENDPOINT_URL and the credentials to those of another S3 server", b)
 	}
 	return err
 }
 
-// bucket backs up the objects and K2V items of a bucket.
-func (t *backupRun) bucket(ctx context.Context, id object.BucketID) (Contents, error) {
-	var files []*string
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(parallelFiles)
-	begin := func(rows []adminapi.Row) {
-		if len(rows) == 0 {
-			return
+// take copies the store's data, and then writes the index.
+func (t *backupRun) take(ctx context.Context, b *Backup) error {
+	if err := cmp.Or(t.saveDamage(ctx), t.requireFormat(ctx, formatCurrent)); err != nil {
+		return err
+	}
+	// After an interrupted run or a loss of files, each row is checked against the inventory instead.
+	t.known, t.attempt = map[string]bool{}, new(ledger.Ledger)
+	if t.matchesCheckpoint() && t.options.Level == 0 {
+		for _, name := range newIndex("", &t.checkpoint.Backup).rows {
+			t.known[name.Value()] = true
 		}
-		name := new(string)
-		files = append(files, name)
-		g.Go(func() (err error) {
-			*name, err = t.file(ctx, rows)
+	}
+	if err := t.buckets(ctx, b); err != nil {
+		return err
+	}
+	if !t.mayBeEmpty && !t.options.New && !slices.ContainsFunc(b.Buckets, func(c Contents) bool { return len(c.Rows) > 0 }) {
+		return fmt.Errorf("the store is empty, but the last backup in %s is not: restore it with hangar restore %s, or pass --new to back up the empty store", t.repository, quoted(t.repository.String()))
+	}
+	if err := t.finishIndex(ctx, b); err != nil {
+		return err
+	}
+	if err := t.commit(ctx, b); err != nil {
+		return err
+	}
+	t.log.Add(t.attempt.Report()...)
+	for _, r := range b.Restoring {
+		t.log.Record(midRestore, ledger.Item{Name: "finish it with " + restoreCommand(r), Detail: "or accept the store as it is by adding --abandon"})
+	}
+	return nil
+}
+
+// finishIndex fills in the fields that are known only after the copy.
+func (t *backupRun) finishIndex(ctx context.Context, b *Backup) error {
+	// Rows may be encrypted with a key that was created during the backup. Keys are never removed from a
+	// keyring, so the newest keyring still decrypts the older records.
+	now, err := t.from.records(ctx, afterAccessKeys)
+	if err != nil {
+		return err
+	}
+	isKeyring := func(r control.Record) bool { return control.IsKeyring(r.Key) }
+	if i := slices.IndexFunc(now.Records, isKeyring); i >= 0 {
+		b.Control = append(slices.DeleteFunc(b.Control, isKeyring), now.Records[i])
+	}
+	b.noteRestores(now.Restores)
+	lost := t.attempt.Report().Of(rowLost)
+	b.Ended, b.Unreadable, b.Omitted = time.Now().UTC(), lost.Names(), lost.Count
+	b.Objects, b.Versions, b.Bytes = t.objects.Load(), t.versions.Load(), t.bytes.Load()
+	b.Level = max(feature.Released, feature.Level(t.level.Load()))
+	if b.Versions > 0 {
+		b.Level = max(b.Level, feature.Identities)
+	}
+	for _, r := range b.Control {
+		b.Level = max(b.Level, r.Level())
+	}
+	return nil
+}
+
+// commit writes the index, once the files that it refers to are durable.
+func (t *backupRun) commit(ctx context.Context, b *Backup) error {
+	// Earlier releases prune S3 locations without a lock, and lifecycle rules ignore it.
+	_, missing := t.files.digest()
+	if err := t.listData(ctx, func(name string) {
+		if t.files.is(name, present) {
+			missing--
+		}
+	}); err != nil {
+		return err
+	}
+	if missing > 0 {
+		return fmt.Errorf("%d files have disappeared from %s during the backup: make sure that nothing else deletes files there, and run the backup again", missing, t.repository)
+	}
+	for _, x := range t.backups {
+		if x.spare {
+			if err := writeLines(ctx, t.session, x.file, &t.checkpoint.Backup); err != nil {
+				return err
+			}
+			t.log.Record(fileDamaged, ledger.Item{Name: x.file, Detail: "replaced by its spare copy"})
+		}
+	}
+	file, err := t.indexFileFor(ctx, b)
+	if err := cmp.Or(err, t.repository.Sync(ctx)); err != nil {
+		return err
+	}
+	if err := cmp.Or(writeLines(ctx, t.session, file, b), t.repository.Sync(ctx)); err != nil {
+		return err
+	}
+	t.written = newIndex(file, b)
+	t.backups = append(t.backups, t.written)
+	return nil
+}
+
+// upkeep prunes and checks the repository after a backup, and writes the checkpoint.
+func (t *backupRun) upkeep(ctx context.Context, b *Backup, check bool) error {
+	damaged := t.log.Report().Of(fileDamaged).Count
+	if check {
+		if err := t.dropCorruptIndexes(ctx); err != nil {
 			return err
-		})
+		}
+	} else if x := t.unreadIndex(); x != nil {
+		t.log.Record(backupUnread, failure(x.String(), fmt.Errorf("%w; run a backup with --verify", x.err)))
 	}
-	err := t.walk(ctx, id, begin)
-	if e := g.Wait(); e != nil {
-		err = e // this error also caused the walk to fail
-	}
-	c := Contents{Bucket: id, Rows: []string{}}
-	for _, name := range files {
-		if *name != "" {
-			c.Rows = append(c.Rows, *name)
+	if t.files.clearNeeded(); t.prunes(b) {
+		if err := t.prune(ctx, t.expired(b.Lineage, t.options.Keep), false); err != nil {
+			return err
 		}
 	}
-	return c, err
-}
-
-// walk lists the objects and K2V items of a bucket, and runs the callback with the rows of each row
-// file.
-func (t *backupRun) walk(ctx context.Context, id object.BucketID, file func([]adminapi.Row)) error {
-	for _, table := range []metaapi.Table{metaapi.Objects, metaapi.Items} {
-		var rows []adminapi.Row
-		var cut splitter
-		for at := (&adminapi.RowName{Table: uint8(table), Bucket: id}); at != nil; {
-			page, next, err := t.from.heads(ctx, *at, table == metaapi.Objects && !t.currentOnly)
-			if err != nil {
-				return err
-			}
-			for i := range page {
-				if rows = append(rows, page[i]); cut.ends(&page[i]) {
-					file(rows)
-					rows = nil
-				}
-			}
-			at = next
-		}
-		file(rows)
-	}
-	return nil
-}
-
-// file backs up the rows of one row file with their manifests and blocks, and returns the file's
-// name. The name is empty if all the rows were deleted or are unreadable.
-func (t *backupRun) file(ctx context.Context, heads []adminapi.Row) (string, error) {
-	if name := nameOfRows(heads); t.known[name] {
-		return name, t.count(heads...)
-	}
-	rows, err := t.read(ctx, heads...)
-	if err != nil {
-		return "", err
-	}
-	kept := make([]adminapi.Row, 0, len(rows))
-	for _, r := range rows {
-		if r, err = t.row(ctx, r); err != nil {
-			return "", err
-		}
-		if r != nil {
-			kept = append(kept, *r)
+	if check {
+		if err := t.checkBackups(ctx); err != nil {
+			return err
 		}
 	}
-	if len(kept) == 0 {
-		return "", nil
+	next := checkpoint{File: t.written.file, Backup: *b}
+	if t.log.Report().Of(fileDamaged).Count == damaged { // later damage may concern the new backup
+		next.Files, _ = t.files.digest()
 	}
-	packed, err := packLines(kept...)
-	if err != nil {
-		return "", err
-	}
-	name := nameOfRows(kept)
-	return name, errors.Join(t.to.Write(ctx, rowsFile(name), packed), t.count(kept...))
-}
-
-// read fetches the complete row for each listed row, or nil if the row was deleted. A version is
-// read by its id, since another version may have become current. The backup records each version as
-// current or noncurrent according to the listing.
-func (t *backupRun) read(ctx context.Context, listed ...adminapi.Row) ([]*adminapi.Row, error) {
-	names := make([]adminapi.RowName, len(listed))
-	for i, r := range listed {
-		if names[i] = r.RowName; r.Version != nil {
-			head, err := record.DecodeObjectHead(r.Version)
-			if err != nil {
-				return nil, err
-			}
-			names[i].Sub = []byte(head.Name().String())
-		}
-	}
-	rows, err := t.from.rows(ctx, names)
-	if err != nil {
-		return nil, err
-	}
-	for i, r := range rows {
-		if was := &listed[i]; was.Version != nil && len(was.Sub) == 0 {
-			if rows[i], err = t.asCurrent(ctx, was.RowName, r); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return rows, nil
-}
-
-// asCurrent renames the row of a version, so that the row describes the current object. If the
-// version was deleted, or replaced by a delete marker, asCurrent returns the object that is current
-// now.
-func (t *backupRun) asCurrent(ctx context.Context, name adminapi.RowName, r *adminapi.Row) (*adminapi.Row, error) {
-	if r != nil && r.Count > 0 {
-		r.RowName = name
-		return r, nil
-	}
-	now, err := t.from.rows(ctx, []adminapi.RowName{name})
-	if err != nil {
-		return nil, err
-	}
-	return now[0], nil
-}
-
-// row copies the manifests and blocks of a row, and reads the row again if the object changes
-// meanwhile. The result is the row that was copied, or nil if the object is deleted or unreadable.
-func (t *backupRun) row(ctx context.Context, r *adminapi.Row) (*adminapi.Row, error) {
-	for n := 0; n < maxReadAttempts && r != nil && !r.Lost; n++ {
-		err := t.content(ctx, r)
-		if err == nil {
-			return r, nil
-		}
-		if !isNotFound(err) && !errors.Is(err, errListGone) {
-			return nil, err
-		}
-		now, e := t.read(ctx, *r)
-		if e != nil {
-			return nil, e
-		}
-		if now[0] != nil && string(now[0].Head) == string(r.Head) && string(now[0].Body) == string(r.Body) {
-			break // the row is unchanged, so the store has lost data
-		}
-		r = now[0]
-	}
-	if r == nil {
-		return nil, nil
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.unreadable) < maxReported {
-		t.unreadable = append(t.unreadable, r.Bucket.String()+"/"+describeRow(r))
-	}
-	return nil, nil
-}
-
-// content copies the blocks of an object, and then its manifest rows.
-func (t *backupRun) content(ctx context.Context, r *adminapi.Row) error {
-	lists, err := listsOf(r)
-	if err != nil {
-		return err
-	}
-	for i := range lists {
-		l := &lists[i]
-		for p, err := range l.each(ctx, t.from.listPage) {
-			if err == nil {
-				err = t.blocks(ctx, p.all())
-			}
-			if err == nil && p.row != nil {
-				err = t.writeIfMissing(ctx, listFile(l.owner.Manifest, p.number), func() ([]byte, error) { return packLines(*p.row) })
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// writeIfMissing writes an immutable file, unless it exists.
-func (t *backupRun) writeIfMissing(ctx context.Context, name string, make func() ([]byte, error)) error {
-	there, err := t.to.Has(ctx, name)
-	if err != nil || there {
-		return err
-	}
-	data, err := make()
-	if err != nil {
-		return err
-	}
-	return t.to.Write(ctx, name, data)
-}
-
-// blocks copies the blocks that the repository lacks, concurrently.
-func (t *backupRun) blocks(ctx context.Context, hashes []object.Hash) error {
-	return forEachBlock(ctx, t.slots, hashes, func(ctx context.Context, h object.Hash) error {
-		return t.writeIfMissing(ctx, blockFile(h), func() ([]byte, error) {
-			plain, err := t.from.block(ctx, h)
-			t.copied.Add(int64(len(plain)))
-			return pack(plain), err
-		})
-	})
-}
-
-// forEachBlock runs the callback for each hash, with concurrency limited by the semaphore.
-// forEachBlock stops at the first error.
-func forEachBlock(ctx context.Context, slots *semaphore.Weighted, hashes []object.Hash, do func(context.Context, object.Hash) error) error {
-	g, work := errgroup.WithContext(ctx)
-	for _, h := range hashes {
-		if slots.Acquire(work, 1) != nil {
-			break // a call has failed, or ctx is done
-		}
-		g.Go(func() error {
-			defer slots.Release(1)
-			return do(work, h)
-		})
-	}
-	return cmp.Or(g.Wait(), ctx.Err())
+	return cmp.Or(t.saveDamage(ctx), writeLines(ctx, t.session, checkpointFile, next), t.repository.Sync(ctx))
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -39,9 +40,9 @@ func TestObjectDeletedAtTheLastAttempt(t *testing.T) {
 		t.Fatal(err)
 	}
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: server.URL, Token: "token"}, HTTP: server.Client()}
-	run := &backupRun{from: Store{API: api}, to: to, slots: semaphore.NewWeighted(1)}
+	run := &backupRun{from: Store{API: api}, session: newSession(to), attempt: new(ledger.Ledger), slots: semaphore.NewWeighted(1)}
 	row, err := run.row(t.Context(), version())
-	if row != nil || err != nil || len(run.unreadable) > 0 || reads.Load() != maxReadAttempts {
-		t.Errorf("after %d reads: row %v, unreadable %q, %v", reads.Load(), row, run.unreadable, err)
+	if row != nil || err != nil || len(run.attempt.Report()) > 0 || reads.Load() != maxReadAttempts {
+		t.Errorf("after %d reads: row %v, ledger %v, %v", reads.Load(), row, run.attempt.Report(), err)
 	}
 }

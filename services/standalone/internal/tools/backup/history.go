@@ -1,0 +1,162 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+	"unique"
+
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/shared/cluster/adminapi"
+)
+
+// history holds the indexes of a repository, without their control state.
+type history struct {
+	// backups is ordered by number. It includes the indexes that cannot be read.
+	backups []*index
+	// checkpoint is nil if checkpointFile is missing or damaged.
+	checkpoint *checkpoint
+}
+
+// index is the summary of a backup, with the names of its files.
+type index struct {
+	*Backup
+	file string
+	rows []unique.Handle[string] // most row files belong to many backups
+	// err is why the index cannot be read. Only Number is valid then.
+	err error
+	// spare means that the file is damaged, and the checkpoint's copy is used.
+	spare bool
+}
+
+func newIndex(file string, b *Backup) *index {
+	x := &index{Backup: b.Summary(), file: file}
+	for _, c := range b.Buckets {
+		for _, name := range c.Rows {
+			x.rows = append(x.rows, unique.Make(name))
+		}
+	}
+	return x
+}
+
+func (x *index) String() string { return fmt.Sprint("backup ", x.Number) }
+
+// regular reports whether the index is readable, and its store was not being restored.
+func (x *index) regular() bool { return x.err == nil && len(x.Restoring) == 0 }
+
+// readHistory reads all indexes. A damaged index does not affect the others.
+func readHistory(ctx context.Context, p Repository) (*history, error) {
+	var files []string
+	if err := p.List(ctx, backupsFolder, func(f File) { files = append(files, f.Name) }); err != nil {
+		return nil, err
+	}
+	last, err := readOne[checkpoint](ctx, p, checkpointFile)
+	if err != nil && !isDamage(err) {
+		return nil, err
+	}
+	// Pruning never deletes the newest index, so that one has been lost.
+	if last != nil && !slices.ContainsFunc(files, func(file string) bool { return backupNumber(file) >= last.Backup.Number }) {
+		files = append(files, last.File)
+	}
+	h := &history{checkpoint: last}
+	for _, file := range files {
+		if backupNumber(file) == 0 {
+			continue
+		}
+		b, spare, err := h.read(ctx, p, file)
+		if isDamage(err) {
+			b = &Backup{Number: backupNumber(file), Damage: err.Error()}
+		} else if err != nil {
+			return nil, err
+		}
+		x := newIndex(file, b)
+		x.err, x.spare = err, spare
+		h.backups = append(h.backups, x)
+	}
+	slices.SortFunc(h.backups, func(a, b *index) int { return cmp.Or(a.Number-b.Number, a.Began.Compare(b.Began)) })
+	return h, nil
+}
+
+// read returns a whole index, from the checkpoint if its own file is damaged.
+func (h *history) read(ctx context.Context, p Repository, file string) (b *Backup, spare bool, err error) {
+	b, err = readOne[Backup](ctx, p, file)
+	if isDamage(err) && h.checkpoint != nil && h.checkpoint.File == file {
+		return &h.checkpoint.Backup, true, nil
+	}
+	return b, false, err
+}
+
+// lineageHeads returns the newest regular backup of each lineage, newest first.
+func lineageHeads(backups []*index) (heads []*index) {
+	for _, x := range slices.Backward(backups) {
+		if x.regular() && !slices.ContainsFunc(heads, func(head *index) bool { return head.Lineage == x.Lineage }) {
+			heads = append(heads, x)
+		}
+	}
+	return heads
+}
+
+// predecessor returns the backup that a store's next backup continues: its own, or that of the store
+// from which it was restored. The result is nil if the repository belongs to other stores.
+func (h *history) predecessor(store adminapi.ControlRecords) *index {
+	for _, x := range lineageHeads(h.backups) {
+		restoring := func(r adminapi.Restore) bool { return r.Cluster == x.Cluster && r.Bucket == "" }
+		// An admin service of release 1.0 does not record restores.
+		if r := store.Restores; x.Cluster == store.Cluster || r == nil || r.From == x.Cluster || slices.ContainsFunc(r.Unfinished, restoring) {
+			return x
+		}
+	}
+	return nil
+}
+
+// choose returns the backup to restore into the given cluster, and records the newer backups that it
+// passes over.
+func (h *history) choose(p Repository, o RestoreOptions, cluster string, log *ledger.Ledger) (*index, error) {
+	candidates := slices.DeleteFunc(slices.Clone(h.backups), func(x *index) bool { return o.Number != 0 && x.Number != o.Number })
+	if !o.AsOf.IsZero() {
+		// An unreadable index has no time, but is too new if it follows a backup that is too new.
+		tooNew := false
+		candidates = slices.DeleteFunc(candidates, func(x *index) bool {
+			tooNew = x.Began.After(o.AsOf) || tooNew && x.err != nil
+			return tooNew
+		})
+	}
+	if heads := lineageHeads(candidates); len(heads) > 1 {
+		return nil, fmt.Errorf("%s holds backups of different stores, such as %s and %s: see --list, and choose one with --backup NUMBER", p, heads[1], heads[0])
+	}
+	for i, x := range slices.Backward(candidates) {
+		switch {
+		case x.err != nil && i == 0:
+			return nil, fmt.Errorf("%s in %s cannot be read: %w; see --list for others", x, p, x.err)
+		case x.err != nil:
+			log.Record(newerUnread, failure(x.String(), x.err))
+		case !x.regular() && x.Cluster == cluster && i > 0:
+			log.Record(newerPartial, ledger.Item{Name: x.String()})
+		default:
+			return x, nil
+		}
+	}
+	switch {
+	case len(h.backups) == 0:
+		return nil, fmt.Errorf("%s holds no finished backup", p)
+	case o.Number != 0:
+		return nil, fmt.Errorf("%s holds no backup %d: see --list", p, o.Number)
+	}
+	return nil, fmt.Errorf("%s holds no backup from before %s: see --list", p, o.AsOf.Format(time.DateTime))
+}
+
+// All returns summaries of the backups in a repository, oldest first, including the damaged ones.
+func All(ctx context.Context, p Repository) (all []*Backup, _ ledger.Report, err error) {
+	s := newSession(p)
+	if err := s.open(ctx); err != nil {
+		return nil, nil, err
+	}
+	for _, x := range s.backups {
+		if all = append(all, x.Backup); x.err != nil {
+			s.log.Record(backupBroken, failure(x.String(), x.err))
+		}
+	}
+	return all, s.log.Report(), nil
+}

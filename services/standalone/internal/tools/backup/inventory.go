@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"crypto/subtle"
+	"encoding/hex"
+	"maps"
+	"sync"
+
+	"github.com/zeebo/blake3"
+)
+
+// fileID is a hash of a file's name.
+type fileID [16]byte
+
+func idOf(name string) fileID {
+	sum := blake3.Sum256([]byte(name))
+	return fileID(sum[:])
+}
+
+// fileFlags holds what a run knows about a file.
+type fileFlags uint8
+
+const (
+	// present means that the file exists, and is not known to be damaged.
+	present fileFlags = 1 << iota
+	// needed means that a backup, or the run in progress, refers to the file.
+	needed
+)
+
+// inventory tracks the blocks, manifests and row files of a repository. It is filled from a listing,
+// because one request for each file would be slow and costly. It is safe for concurrent use.
+type inventory struct {
+	mu    sync.Mutex
+	flags map[fileID]fileFlags // guarded by mu
+	// damaged holds the read error of each damaged file, by name. Guarded by mu.
+	damaged map[string]error
+}
+
+func (v *inventory) is(name string, f fileFlags) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.flags[idOf(name)]&f != 0
+}
+
+// set adds a flag to a file, and reports whether the flag is new.
+func (v *inventory) set(name string, f fileFlags) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	id := idOf(name)
+	was := v.flags[id]
+	if v.flags[id] |= f; f == present {
+		delete(v.damaged, name)
+	}
+	return was&f == 0
+}
+
+// drop records that a file was deleted or, with an error, that it is damaged. It reports whether the
+// file counted as present.
+func (v *inventory) drop(name string, damage error) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	id := idOf(name)
+	was := v.flags[id]
+	v.flags[id] &^= present
+	if delete(v.damaged, name); damage != nil {
+		v.damaged[name] = damage
+	}
+	return was&present != 0
+}
+
+// damage returns the errors of the damaged files.
+func (v *inventory) damage() map[string]error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return maps.Clone(v.damaged)
+}
+
+func (v *inventory) clearNeeded() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for id := range v.flags {
+		v.flags[id] &^= needed
+	}
+}
+
+// digest identifies the set of present files, and counts them.
+func (v *inventory) digest() (_ string, files int) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	var sum fileID
+	for id, f := range v.flags {
+		if f&present != 0 {
+			subtle.XORBytes(sum[:], sum[:], id[:])
+			files++
+		}
+	}
+	return hex.EncodeToString(sum[:]), files
+}

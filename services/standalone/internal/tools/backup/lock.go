@@ -1,0 +1,144 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"sync"
+	"time"
+
+	"hangar.example/hangar.git/shared/disk/osfile"
+)
+
+const (
+	// lockRenewal is the age at which a lock file is replaced, and lockTTL the age at which other runs
+	// ignore it. Their difference exceeds maxOutage, so a retried request cannot outlive its lock.
+	lockRenewal = 2 * time.Minute
+	lockTTL     = 15 * time.Minute
+	// cleanupTimeout bounds a request that is sent even after an interrupt.
+	cleanupTimeout = 15 * time.Second
+)
+
+// ErrLocked means that another run is changing the repository.
+var ErrLocked = errors.New("another backup or prune is running")
+
+var errLockLost = errors.New("this run was paused for so long that another one has taken over its lock: run it again")
+
+// lockName matches the name of a lock file: the id of its run, and a serial number.
+var lockName = regexp.MustCompile(`^` + locksFolder + `/([A-Z2-7]+)-\d+$`)
+
+// lease excludes other writers from a repository that has no locks of its own.
+//
+// A run writes an empty lock file and then lists all lock files, so of two concurrent runs at least
+// one sees the other. That needs only consistent listings, which all providers have, unlike
+// conditional writes. Ages are measured by the repository's clock.
+type lease struct {
+	repository Repository
+	id         string
+	// alive is a local file that is locked while this process runs, so that the next run on this
+	// machine need not wait for lockTTL after a crash. It is nil without a temporary directory.
+	alive *os.File
+
+	mu      sync.Mutex
+	serial  int       // guarded by mu
+	current string    // the lock file, or empty if none could be written; guarded by mu
+	renewed time.Time // guarded by mu
+}
+
+func alivePath(id string) string { return filepath.Join(os.TempDir(), "hangar-backup-"+id) }
+
+func newLease(p Repository) *lease {
+	l := &lease{repository: p, id: rand.Text()}
+	if f, err := osfile.Open(alivePath(l.id), os.O_CREATE|os.O_EXCL|os.O_RDWR); err == nil {
+		l.alive = f
+		_ = osfile.TryLock(f) // if the file cannot be locked, hasExited cannot lock it either
+	}
+	return l
+}
+
+// hasExited reports whether the run with the given id ran on this machine, and has ended.
+func hasExited(id string) bool {
+	f, err := osfile.Open(alivePath(id), os.O_RDWR)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return osfile.TryLock(f) == nil
+}
+
+// hold acquires or renews the lease, and must succeed before each change. A nil lease is always held.
+func (l *lease) hold(ctx context.Context) error {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	// The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
+	now := time.Now()
+	if max(now.Sub(l.renewed), now.Round(0).Sub(l.renewed)) < lockRenewal {
+		return nil
+	}
+	l.serial++
+	next := fmt.Sprintf("%s/%s-%d", locksFolder, l.id, l.serial)
+	// A full repository must still be pruned. Until a lock file fits, each change checks for others.
+	unwritten := l.repository.Write(ctx, next, nil)
+	if unwritten != nil && !isFull(unwritten) {
+		return unwritten
+	}
+	if err := l.checkOthers(ctx, next); err != nil || unwritten != nil {
+		l.remove(ctx, next)
+		return err
+	}
+	l.remove(ctx, l.current)
+	l.current, l.renewed = next, now
+	return nil
+}
+
+// checkOthers fails if another run holds the lease or has held it meanwhile. It removes stale locks.
+func (l *lease) checkOthers(ctx context.Context, next string) error {
+	written := map[string]time.Time{}
+	if err := l.repository.List(ctx, locksFolder, func(f File) { written[f.Name] = f.Modified }); err != nil {
+		return err
+	}
+	now := cmp.Or(written[next], time.Now())
+	if since, exists := written[l.current]; l.current != "" && !exists {
+		return errLockLost
+	} else if exists && now.Sub(since) < lockTTL {
+		return nil // any other run sees this lease, and gives up
+	}
+	for name, since := range written {
+		switch m := lockName.FindStringSubmatch(name); {
+		case m == nil || m[1] == l.id:
+		case now.Sub(since) < lockTTL && !hasExited(m[1]):
+			return fmt.Errorf("%s: %w; if it has crashed, its lock expires in %s", l.repository, ErrLocked, (lockTTL - now.Sub(since)).Round(time.Second))
+		default:
+			l.remove(ctx, name)
+		}
+	}
+	return nil
+}
+
+// remove reports whether a lock file is gone. A file that stays, as with an access key that may not
+// delete, becomes stale.
+func (l *lease) remove(ctx context.Context, name string) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	return name == "" || l.repository.Remove(ctx, name) == nil
+}
+
+// release ends the lease. No other method may be running.
+func (l *lease) release(ctx context.Context) {
+	removed := l.remove(ctx, l.current)
+	if l.alive == nil {
+		return
+	}
+	// The local file stays as long as a lock file may be left, and proves that it is stale.
+	if l.alive.Close(); removed && l.current != "" {
+		_ = os.Remove(l.alive.Name()) // an empty temporary file
+	}
+}

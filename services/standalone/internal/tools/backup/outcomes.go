@@ -1,0 +1,64 @@
+package backup
+
+import (
+	"hangar.example/hangar.git/internal/ledger"
+)
+
+func done(reason string) ledger.Outcome { return ledger.Outcome{Status: ledger.Done, Reason: reason} }
+
+func skipped(reason string) ledger.Outcome {
+	return ledger.Outcome{Status: ledger.Skipped, Reason: reason}
+}
+
+func failed(reason string) ledger.Outcome {
+	return ledger.Outcome{Status: ledger.Failed, Reason: reason}
+}
+
+// The outcomes of a backup.
+var (
+	rowSaved     = done("backed up")
+	rowLost      = failed("not copied, since the store has lost parts of them")
+	tooNew       = failed("left out, since the older release cannot read them")
+	midRestore   = failed("unfinished restore, so the backup may lack data, and nothing was pruned")
+	notRecorded  = skipped("result not recorded")
+	fileVerified = done("of the files verified")
+	fileDamaged  = skipped("of the files damaged; a backup replaces them if the store still has their data")
+	backupBroken = failed("of the backups cannot be restored whole")
+	backupUnread = skipped("of the backups cannot be read")
+	backupPruned = done("of the backups deleted")
+	fileFreed    = done("of the files deleted")
+	upkeepFailed = failed("error after the backup was written")
+	notPruned    = failed("not pruned")
+)
+
+// The outcomes of a restore.
+var (
+	recordRestored = done("buckets, names and keys restored")
+	rowRestored    = done("restored")
+	rowPresent     = done("already there")
+	rowRepaired    = done("repaired")
+	rowChanged     = skipped("changed since the backup, and kept; --bucket and --overwrite replace them")
+	recordDeleted  = skipped("deleted since the backup, and not restored without --revive")
+	recordDiffers  = skipped("not as in the backup")
+	bucketReplaced = skipped("empty, and replaced by the backup's bucket; HANGAR_APPLY_FILE applies to it at the next start")
+	newerPartial   = skipped("of the newer backups ignored, since this store made them during a restore")
+	restoreOpen    = skipped("restore stays unfinished, so backups of this store exit with 6 and prune nothing")
+	newerUnread    = failed("of the newer backups cannot be read, so an older one was used")
+	backupPartial  = failed("restore was unfinished when this backup was made")
+	rowOmitted     = failed("not in this backup, which is incomplete; try an older one with --backup")
+	rowDamaged     = failed("not restored, since the backup is damaged")
+	itemRefused    = failed("not restored, since the store refuses them")
+	rowNotReplaced = failed("changed since the backup, and could not be overwritten")
+	rowUnreadable  = failed("unreadable, and changed since the backup; --bucket and --overwrite restore the backup's version")
+	rowUnversioned = failed("not restored, since their bucket has no versioning; enable it or pass --settings, and restore again")
+	rowExpiring    = failed("restored, but about to expire; change the bucket's lifecycle rules, and restore this backup again")
+	keyMissing     = failed("cannot be decrypted; add the root key, restart the servers and restore again")
+	settingRefused = failed("not given the backup's settings")
+	bucketUnnamed  = failed("of the restored buckets left without a name")
+	nothingMatched = failed("selection matches nothing in this backup; see --list and --as-of for others")
+)
+
+// failure describes an item that has failed with err.
+func failure(name string, err error) ledger.Item {
+	return ledger.Item{Name: name, Detail: err.Error()}
+}

@@ -1,0 +1,244 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/metaapi"
+)
+
+// buckets restores the rows of the given buckets.
+func (r *restoreRun) buckets(ctx context.Context, records []control.Record, all []Contents) error {
+	saved := map[string]control.Record{}
+	for _, c := range records {
+		saved[c.Key] = c
+	}
+	type rowFile struct {
+		bucket    object.BucketID
+		versioned bool
+		name      string
+	}
+	var files []rowFile
+	for _, c := range all {
+		b, err := control.DecodeBucket(saved[bucketKey(c.Bucket)])
+		if err != nil {
+			r.log.Record(rowDamaged, failure(r.names.bucket(c.Bucket)+"/", err))
+			continue
+		}
+		for _, name := range c.Rows {
+			files = append(files, rowFile{c.Bucket, b.Versioning != setting.Unversioned, name})
+		}
+	}
+	return forEach(ctx, parallelFiles, files, func(ctx context.Context, f rowFile) error { return r.file(ctx, f.bucket, f.versioned, f.name) })
+}
+
+// pendingRow is a row of the backup, with the store's answer about it.
+type pendingRow struct {
+	adminapi.Row
+	match adminapi.VersionMatch
+	// repaired means that the store had the version, but could not read it.
+	repaired bool
+}
+
+func plainRows(pending []*pendingRow) (rows []adminapi.Row) {
+	for _, p := range pending {
+		rows = append(rows, p.Row)
+	}
+	return rows
+}
+
+// file restores the selected rows of one row file.
+func (r *restoreRun) file(ctx context.Context, bucket object.BucketID, versioned bool, name string) error {
+	all, err := readLines[adminapi.Row](ctx, r.from, rowsFile(name))
+	if err != nil {
+		return r.recordFailure(r.names.bucket(bucket)+"/"+rowsFile(name), err)
+	}
+	var objects, items []*pendingRow
+	for _, row := range all {
+		switch {
+		case row.Bucket != bucket || !r.wanted(&row):
+		case metaapi.Table(row.Table) != metaapi.Objects:
+			items = append(items, &pendingRow{Row: row})
+		case row.Version == nil && !versioned: // without versioning, every object is the null version
+			row.Version = row.Head
+			fallthrough
+		default:
+			objects = append(objects, &pendingRow{Row: row})
+		}
+	}
+	if err := r.restoreVersions(ctx, objects); err != nil {
+		return err
+	}
+	return r.write(ctx, items...)
+}
+
+// wanted reports whether a row is selected for the restore. K2V items are restored only with the
+// whole store, because the causality tokens of clients rely on an item never reverting to an older
+// state.
+func (r *restoreRun) wanted(row *adminapi.Row) bool {
+	if r.options.Bucket == "" {
+		return true
+	}
+	return metaapi.Table(row.Table) == metaapi.Objects && strings.HasPrefix(string(row.Key), r.options.Prefix)
+}
+
+// restoreVersions restores the rows of object versions, in the given order.
+func (r *restoreRun) restoreVersions(ctx context.Context, rows []*pendingRow) error {
+	var matched, ready []*pendingRow // ready rows can be written without sending blocks first
+	err := isolate(rows, func(some []*pendingRow) error {
+		matches, err := r.to.match(ctx, plainRows(some))
+		for i, m := range matches {
+			some[i].match, matched = m, append(matched, some[i])
+		}
+		return err
+	}, r.refuseRow)
+	if err := cmp.Or(err, r.count(plainRows(matched)...)); err != nil {
+		return err
+	}
+	for _, row := range matched {
+		write, lists, err := r.plan(ctx, row)
+		if err == nil && len(lists) > 0 {
+			err = r.withBlocks(ctx, row.Bytes, lists, func() error {
+				defer func() { ready = nil }()
+				return r.write(ctx, append(ready, row)...)
+			})
+		} else if err == nil && write {
+			ready = append(ready, row)
+		}
+		if err := r.recordFailure(r.names.row(&row.Row), err); err != nil {
+			return fmt.Errorf("%q: %w", row.Key, err)
+		}
+	}
+	return r.write(ctx, ready...)
+}
+
+// plan decides whether a row must be written, and which manifests and blocks must be sent first. It
+// records the outcome of a row that needs no write.
+func (r *restoreRun) plan(ctx context.Context, row *pendingRow) (write bool, send []list, err error) {
+	m := row.match
+	if m.Obstacle == adminapi.RowUnversioned || m.Obstacle == adminapi.RowKept && !r.options.Overwrite {
+		return false, nil, r.recordOutcome(ctx, row, m.Obstacle)
+	}
+	lists, err := listsOf(&row.Row)
+	if err != nil {
+		return false, nil, &damageError{"its row", err}
+	}
+	if m.Row == nil {
+		return true, lists, nil
+	}
+	readable, err := r.checkCopy(ctx, row, lists)
+	same := string(m.Row.Head) == string(row.Head) && (m.Row.Version == nil || string(m.Row.Version) == string(row.Version))
+	switch {
+	case err != nil:
+		return false, nil, err
+	case !readable && m.MissingKey == "":
+		row.Repair, row.repaired = true, true
+		return true, lists, nil
+	case readable && (!same || len(row.Sub) == 0 && len(m.Row.Sub) > 0):
+		row.UpdateOnly = true
+		return true, nil, nil
+	}
+	return false, nil, r.recordOutcome(ctx, row, adminapi.RowThere)
+}
+
+// checkCopy reports whether the store's copy of a version can be read. If the store's copy consists
+// of the same blocks as the version in the backup, any missing blocks are restored first.
+func (r *restoreRun) checkCopy(ctx context.Context, row *pendingRow, saved []list) (readable bool, err error) {
+	m := row.match
+	if m.Row.Lost || m.Undecryptable && m.MissingKey == "" {
+		return false, nil
+	}
+	lists, err := listsOf(m.Row)
+	if err != nil {
+		return false, err
+	}
+	if !slices.EqualFunc(lists, saved, func(a, b list) bool { return a.owner == b.owner }) {
+		return r.readable(ctx, lists)
+	}
+	row.repaired, err = r.content(ctx, saved)
+	return err == nil, err
+}
+
+// write writes rows whose blocks are in the store, and records their outcomes.
+func (r *restoreRun) write(ctx context.Context, rows ...*pendingRow) error {
+	return isolate(rows, func(some []*pendingRow) error {
+		outcomes, err := r.to.write(ctx, r.options.Overwrite, plainRows(some)...)
+		for i := 0; i < len(outcomes) && err == nil; i++ {
+			err = r.recordOutcome(ctx, some[i], outcomes[i])
+		}
+		return err
+	}, r.refuseRow)
+}
+
+// recordOutcome enters a row into the ledger, given the store's answer.
+func (r *restoreRun) recordOutcome(ctx context.Context, row *pendingRow, answer adminapi.Outcome) (err error) {
+	outcome, item := rowPresent, ledger.Item{Name: r.names.row(&row.Row), Bytes: row.Bytes}
+	if answer == adminapi.RowWritten {
+		outcome = rowRestored
+		r.written.Add(1)
+	}
+	readable := true
+	if answer == adminapi.RowKept && metaapi.Table(row.Table) == metaapi.Objects {
+		if readable, err = r.currentIsReadable(ctx, row.RowName); err != nil && !concernsItem(err) {
+			return err
+		}
+	}
+	switch {
+	case answer == adminapi.RowUnversioned:
+		outcome = rowUnversioned
+	case !readable:
+		outcome = rowUnreadable
+	case answer == adminapi.RowKept && !r.options.Overwrite:
+		outcome = rowChanged
+	case row.match.MissingKey != "":
+		outcome, item.Detail = keyMissing, row.match.MissingKey
+	case answer == adminapi.RowKept:
+		outcome = rowNotReplaced
+	case row.match.Expiring:
+		outcome = rowExpiring
+	case row.repaired:
+		outcome = rowRepaired
+	}
+	r.log.Record(outcome, item)
+	return nil
+}
+
+// currentIsReadable reports whether the store can read the current version of an object.
+func (r *restoreRun) currentIsReadable(ctx context.Context, name adminapi.RowName) (bool, error) {
+	name.Sub = nil
+	now, err := r.to.rows(ctx, []adminapi.RowName{name})
+	if err != nil || now[0] == nil {
+		return err == nil, err
+	}
+	lists, err := listsOf(now[0])
+	if err != nil {
+		return false, err
+	}
+	return r.readable(ctx, lists)
+}
+
+func (r *restoreRun) refuseRow(row *pendingRow, err error) {
+	r.log.Record(itemRefused, failure(r.names.row(&row.Row), err))
+}
+
+// recordFailure enters an item into the ledger if err concerns only that item. Any other error is
+// returned.
+func (r *restoreRun) recordFailure(name string, err error) error {
+	switch {
+	case isDamage(err):
+		r.log.Record(rowDamaged, failure(name, err))
+	case concernsItem(err):
+		r.log.Record(itemRefused, failure(name, err))
+	default:
+		return err
+	}
+	return nil
+}

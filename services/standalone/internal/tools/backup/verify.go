@@ -1,0 +1,149 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/shared/cluster/adminapi"
+)
+
+// Share selects one of Of equal parts of a repository's files, counted from 0. A file always belongs
+// to the same part. The zero value selects nothing.
+type Share struct{ Index, Of int }
+
+// Everything selects all files.
+var Everything = Share{Of: 1}
+
+func (s Share) includes(name string) bool {
+	id := idOf(name)
+	return s.Of > 0 && binary.BigEndian.Uint64(id[:])%uint64(s.Of) == uint64(s.Index)
+}
+
+// Verify reads a share of a repository's files, and checks that every backup has all of its files. It
+// needs no store, and repairs nothing: the next backup copies damaged data again.
+func Verify(ctx context.Context, p Repository, share Share, onProgress func(Progress)) (ledger.Report, error) {
+	s := newSession(p)
+	defer report(onProgress, func() Progress { return s.withFileCounts(Progress{}) })()
+	verify := func() error {
+		if err := s.takeInventory(ctx); err != nil {
+			return err
+		}
+		if err := s.verifyShare(ctx, share); err != nil {
+			return err
+		}
+		if err := s.checkBackups(ctx); err != nil {
+			return err
+		}
+		if err := s.saveDamage(ctx); err != nil {
+			s.log.Record(notRecorded, failure("to repair the damage, run a backup with --verify", err))
+		}
+		return nil
+	}
+	err := s.exclusively(ctx, false, verify)
+	if s.history == nil && isReadOnly(err) {
+		s.lease = nil
+		if err = s.open(ctx); err == nil {
+			err = verify()
+		}
+	}
+	return s.log.Report(), err
+}
+
+// withFileCounts adds the work of verifying and pruning to p.
+func (s *session) withFileCounts(p Progress) Progress {
+	r := s.log.Report()
+	p.FilesVerified, p.FilesDeleted = r.Of(fileVerified).Count, r.Of(fileFreed).Count
+	return p
+}
+
+// verifyShare reads a share of the blocks, manifests and row files.
+func (s *session) verifyShare(ctx context.Context, share Share) error {
+	g, work := errgroup.WithContext(ctx)
+	g.SetLimit(parallelBlocks)
+	err := s.listData(work, func(name string) {
+		if share.includes(name) && strings.HasSuffix(name, suffix) && work.Err() == nil {
+			g.Go(func() error { return s.verifyFile(work, name) })
+		}
+	})
+	return cmp.Or(g.Wait(), err, ctx.Err())
+}
+
+func (s *session) verifyFile(ctx context.Context, name string) error {
+	err := s.lease.hold(ctx)
+	if err != nil || !s.files.is(name, present) {
+		return err
+	}
+	if strings.HasPrefix(name, blocksFolder) {
+		_, err = readBlock(ctx, s.repository, name)
+	} else {
+		_, err = readLines[adminapi.Row](ctx, s.repository, name)
+	}
+	if err == nil {
+		s.log.Record(fileVerified, ledger.Item{})
+	} else if s.noteDamage(err) {
+		return nil
+	}
+	return err
+}
+
+// checkBackups records each backup that refers to a missing or damaged file.
+func (s *session) checkBackups(ctx context.Context) error {
+	var lacks sync.Map // a file that each incomplete row file lacks
+	err := forEach(ctx, parallelFiles, s.rowFiles(), func(ctx context.Context, file string) error {
+		err := s.references(ctx, file, func(name string) bool {
+			there := s.files.is(name, present)
+			if !there {
+				lacks.Store(file, name)
+			}
+			return there
+		})
+		if d, ok := errors.AsType[*damageError](err); ok {
+			lacks.Store(file, d.file)
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	damage := s.files.damage()
+	for _, x := range s.backups {
+		why := x.err
+		for i := 0; i < len(x.rows) && why == nil; i++ {
+			if name, ok := lacks.Load(rowsFile(x.rows[i].Value())); ok {
+				why = cmp.Or[error](damage[name.(string)], &damageError{name.(string), errMissingFile})
+				s.files.drop(name.(string), why) // so that the next partial verification checks the backups again
+			}
+		}
+		if why != nil {
+			s.log.Record(backupBroken, failure(x.String(), fmt.Errorf("%w; if you can do without this backup, delete it with --forget %d", why, x.Number)))
+		}
+	}
+	return nil
+}
+
+// dropCorruptIndexes deletes the indexes that fail their checksum for a second time. Nothing can be
+// restored from them, and they would block pruning.
+func (s *session) dropCorruptIndexes(ctx context.Context) error {
+	for _, x := range slices.Clone(s.backups) {
+		if !errors.Is(x.err, errCorrupt) {
+			continue
+		}
+		if _, err := readOne[Backup](ctx, s.repository, x.file); errors.Is(err, errCorrupt) {
+			if err := s.dropIndex(ctx, x); err != nil {
+				return err
+			}
+			s.log.Record(backupBroken, ledger.Item{Name: x.String(), Detail: "its index was corrupt, and has been deleted; the other backups do not need it"})
+		}
+	}
+	return nil
+}
