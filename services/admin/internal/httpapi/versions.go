@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 
+	"hangar.example/hangar.git/internal/pointintime"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -38,4 +39,26 @@ func restoreObjects(c call, in adminv2.Restoration) (out adminv2.Restored, err e
 	}
 	restored, err := c.s.ops.Objects.Undelete(c.ctx, id, in.Keys)
 	return adminv2.Restored{Keys: append([]string{}, restored...)}, err
+}
+
+// pointInTime gives an operation the time that a gateway may take for a page of objects.
+func pointInTime(o operation) operation {
+	o.timeout = pointintime.Timeout + requestTimeout/3
+	return auditBody(o)
+}
+
+func rewindBucket(c call, in adminv2.Rewind) (out adminv2.PointInTimePage, err error) {
+	id, err := parseBucket(string(in.BucketID))
+	if err != nil {
+		return out, err
+	}
+	return c.s.ops.Buckets.Rewind(c.ctx, id, in)
+}
+
+func cloneBucket(c call, in adminv2.Clone) (out adminv2.PointInTimePage, err error) {
+	id, err := parseBucket(string(in.BucketID))
+	if err != nil {
+		return out, err
+	}
+	return c.s.ops.Buckets.Clone(c.ctx, id, in)
 }

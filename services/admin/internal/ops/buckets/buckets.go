@@ -346,7 +346,7 @@ func (o *Ops) Configure(ctx context.Context, id object.BucketID, settings []sett
 		if err := may(b); err != nil {
 			return err
 		}
-		return b.Settings.Apply(settings...)
+		return b.ApplySettings(o.Now(), settings...)
 	}
 	if err := o.guard(ctx, id, change); err != nil {
 		return ops.Receipt{}, err
