@@ -39,7 +39,7 @@ var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 var (
 	// ErrPaused means that no time is confirmed because clocks have jumped. Retrying does not help
 	// until an operator or NTP intervenes.
-	ErrPaused = errors.New("expiry is paused because a clock has jumped; see hangar health")
+	ErrPaused = fault.New(fault.Unavailable, "expiry is paused because a clock has jumped; see hangar health")
 	// ErrBehind means that the clock is too far behind to start a lifetime or a retention period.
 	ErrBehind = errors.New("the server's clock is far behind")
 )

@@ -87,5 +87,8 @@ func (s *Service) startAuditJobs(g *lifecycle.Group) {
 		},
 	}
 	g.Go("audit log", s.auditor.Run)
+	if s.deps.Clock != nil {
+		k.Confirmed = s.deps.Clock.Confirmed
+	}
 	g.Go("old audit entries and usage", k.Run)
 }

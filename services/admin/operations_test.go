@@ -368,6 +368,8 @@ func walkWorkers(t *testing.T, do doing, all string, metaID, blocksID object.Nod
 func walkBlocks(t *testing.T, do doing, all string, blocksID object.NodeID) {
 	hash := object.Hash{1}.String()
 	do(200, "ListBlockErrors", all, nil)
+	do(200, "ListLostObjects", "", nil)
+	do(400, "ListLostObjects", "?after=nonsense", nil)
 	a := do(200, "GetBlockInfo", all, m{"blockHash": hash})
 	if info, _ := a.multi(blocksID); info.(m)["refcount"] != 2.0 {
 		t.Errorf("%s", a.body)

@@ -116,7 +116,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		g.Defer("block client", func(context.Context) error { content.Close(); return nil })
 		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone), Zones: p.Zones()})
 		s, err := New(open, c.Admin, Deps{
-			Conn: p.Conn, Control: writer, Dir: c.DataDir, Mirror: p.Mirror, Registry: p.Telemetry.Registry, Log: p.Telemetry.Logger, Now: p.Now,
+			Conn: p.Conn, Control: writer, Dir: c.DataDir, Mirror: p.Mirror, Registry: p.Telemetry.Registry, Log: p.Telemetry.Logger, Now: p.Now, Clock: p.Clock,
 			Blocks: content, Warn: p.Telemetry.Health.Warn,
 			Rows:     rows,
 			Outages:  rows.Outages(),

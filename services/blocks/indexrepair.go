@@ -2,7 +2,6 @@ package blocks
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"hangar.example/hangar.git/services/blocks/internal/resync"
@@ -34,10 +33,6 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 	s.deps.Telemetry.Health.Warn(service+" index", func() (all []string) {
 		for _, d := range idx.Damage() {
 			all = append(all, "the index of blocks is being mended: "+d.String())
-		}
-		if n := st.LostBlocks(); n > 0 {
-			all = append(all, fmt.Sprintf("%d blocks are lost: the files that held them are gone, and no other replica has supplied them yet. "+
-				"hangar block list-errors lists them; store their objects again", n))
 		}
 		return all
 	})

@@ -199,7 +199,7 @@ func TestBlocksOfALostFile(t *testing.T) {
 	}
 	for range 2 {
 		n = start(t, nats, nil, ctl, dir)
-		await("1 blocks are lost")
+		await("data is lost")
 		if _, err := c.Get(t.Context(), h); err == nil {
 			t.Fatal("it is still there")
 		}

@@ -1,6 +1,7 @@
 package blocks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -58,7 +59,7 @@ func (s *Service) serveOperator(g *lifecycle.Group, o *operator) error {
 		return err
 	}
 	g.Defer("statistics endpoint", func(context.Context) error { stopCounting(); return nil })
-	return nil
+	return s.startLossMonitor(g, o)
 }
 
 // Repair implements nodeapi.Operator.
@@ -249,12 +250,17 @@ func (o *operator) lost(ctx context.Context, h object.Hash) (needed bool, err er
 // since it was found lost: whoever stored it again is to keep it, and so are the others.
 func (o *operator) purge(ctx context.Context, h object.Hash, purger blockapi.Purger, p *nodeapi.Purged) error {
 	var done []blockapi.Owner
+	var locked error // a locked version does not keep the other owners of its block
 	err := o.owners(ctx, h, func(owners []blockapi.Owner) error {
 		if _, err := o.lost(ctx, h); err != nil { // after they were listed: a later one is not among them
 			return err
 		}
 		for _, owner := range owners {
 			what, err := purger.Purge(ctx, owner)
+			if fault.Is(err, fault.Denied) {
+				locked = err
+				continue
+			}
 			if err != nil {
 				return err
 			}
@@ -275,7 +281,7 @@ func (o *operator) purge(ctx context.Context, h object.Hash, purger blockapi.Pur
 		o.store.Release(ctx, released)
 		o.repair.network.Release(ctx, released)
 	}
-	return err
+	return cmp.Or(err, locked)
 }
 
 // owners calls visit for the owners of a block, some at a time.

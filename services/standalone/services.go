@@ -183,7 +183,7 @@ func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Cli
 	}
 	return admin.New(ctx, s.c.Admin, admin.Deps{
 		Conn: n.admin, Store: store, Listener: s.adminPort, Mirror: s.mirror, Rows: rows, LeftRows: loose, Blocks: content, Dir: s.c.Dir,
-		Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now,
+		Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now, Clock: s.clock,
 		Machines: s.member.Peers(), Outages: rows.Outages(),
 	})
 }

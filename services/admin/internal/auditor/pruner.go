@@ -29,6 +29,9 @@ type Pruner struct {
 	Days   map[audit.Log]int
 	Bytes  int64
 	Window work.Window
+	// Confirmed returns the time by which entries age, or the zero time to prune only by size. If it
+	// is nil, the Auditor's clock is trusted.
+	Confirmed func() time.Time
 	// Requests is how many requests the gateways have served since they started.
 	Requests func() int64
 	// Stored returns the current size of every bucket.
@@ -68,15 +71,21 @@ func (p *Pruner) Run(ctx context.Context) error {
 // Prune removes the audit entries and usage records that exceed their age or size limits.
 func (p *Pruner) Prune(ctx context.Context) (failed error) {
 	now := p.o.Now()
+	if p.Confirmed != nil {
+		now = p.Confirmed()
+	}
 	for _, l := range audit.Logs {
 		var before time.Time
-		if p.Days[l] > 0 {
+		if p.Days[l] > 0 && !now.IsZero() {
 			before = now.AddDate(0, 0, -p.Days[l])
 		}
 		missed, err := l.Prune(ctx, p.o.Rows, before, p.Bytes)
 		if failed = errors.Join(failed, err); len(missed) > 0 {
 			p.o.Log.ErrorContext(ctx, "entries of the audit log were removed before all targets had taken them", "log", l, "targets", missed)
 		}
+	}
+	if now.IsZero() {
+		return failed
 	}
 	return errors.Join(failed, usage.Prune(ctx, p.o.Rows, now))
 }

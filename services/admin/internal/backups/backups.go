@@ -3,6 +3,7 @@
 package backups
 
 import (
+	"context"
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -30,6 +31,8 @@ type Service struct {
 	// Pages speeds up restores of objects with many versions.
 	Pages *versions.PageCache
 	Now   func() time.Time
+	// Confirm is as in versions.Store.
+	Confirm func(context.Context) (time.Time, error)
 }
 
 func (s *Service) needRows() error {

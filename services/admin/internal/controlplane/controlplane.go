@@ -85,7 +85,8 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
 	p.Objects = &inspect.Objects{Store: c.Store, Mirror: c.Mirror, Rows: o.Rows, Now: c.Now, Log: c.Log}
 	p.Backups = &backups.Service{
-		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(), Now: c.Now,
+		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),
+		Now: c.DataTime, Confirm: c.ConfirmedTime,
 	}
 	return p
 }

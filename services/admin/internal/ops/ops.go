@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -79,7 +80,9 @@ type Cluster struct {
 	Caller rpc.Caller
 	Self   object.NodeID
 	Now    func() time.Time
-	Log    *slog.Logger
+	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
+	Clock *clockguard.Guard
+	Log   *slog.Logger
 	// RecomputePolicies runs when the feature level begins to allow attached policies.
 	RecomputePolicies func(context.Context) error
 

@@ -201,6 +201,10 @@ func (s *Service) readThrough(ctx context.Context, at Location, f *found, w io.W
 // rewrite copies an object onto itself: content and version stay, so nothing
 // but its row is written, if it is still the row that was read.
 func (s *Service) rewrite(ctx context.Context, in CopyInput, f found) (Info, error) {
+	own := sharing{s: s, from: in.Source, to: in.Source, version: f.head.Version, inPlace: true}
+	if err := own.body(ctx, &f.body); err != nil {
+		return Info{}, contentGone(err)
+	}
 	f.head.Modified = s.now()
 	head, body, err := s.encodeRow(in.Target, f.cipher, f.head, f.body)
 	if err != nil {
@@ -252,21 +256,7 @@ func (s *Service) share(ctx context.Context, in CopyInput, f found) (_ Info, err
 			}, manifests: f.head.Manifests})
 		}
 	}()
-	switch f.body.Kind {
-	case record.Listed:
-		owner := c.owner(f.body.Manifest.ID, 0)
-		f.body.Manifest.ID = owner.Manifest
-		err = c.reference(ctx, owner, f.body.Hashes)
-	case record.Paged:
-		err = c.manifest(ctx, &f.body.Manifest, 0)
-	case record.InParts:
-		const beside = 4
-		parts := f.body.Parts
-		err = eachOf(ctx, beside, len(parts), func(ctx context.Context, i int) error {
-			return c.manifest(ctx, &parts[i].Manifest, parts[i].Number)
-		})
-	}
-	if err != nil {
+	if err := c.body(ctx, &f.body); err != nil {
 		return Info{}, contentGone(err)
 	}
 	f.head.Version, f.head.Modified = c.version, s.written(in.modified)
@@ -285,13 +275,37 @@ type sharing struct {
 	s        *Service
 	from, to Location
 	version  object.VersionID
+	// inPlace repeats the source's own references, which fails if a block is known to be lost.
+	inPlace bool
+}
+
+// body references all blocks of the source's content, and turns b into the content of the copy.
+func (c sharing) body(ctx context.Context, b *record.ObjectBody) (err error) {
+	switch b.Kind {
+	case record.Listed:
+		owner := c.owner(b.Manifest.ID, 0)
+		b.Manifest.ID = owner.Manifest
+		err = c.reference(ctx, owner, b.Hashes)
+	case record.Paged:
+		err = c.manifest(ctx, &b.Manifest, 0)
+	case record.InParts:
+		const beside = 4
+		parts := b.Parts
+		err = eachOf(ctx, beside, len(parts), func(ctx context.Context, i int) error {
+			return c.manifest(ctx, &parts[i].Manifest, parts[i].Number)
+		})
+	}
+	return err
 }
 
 // owner is the copy's owner of the blocks of a manifest.
 func (c sharing) owner(of object.ManifestID, part int) blockapi.Owner {
+	if !c.inPlace {
+		of = record.CopiedManifestID(c.version, of)
+	}
 	return blockapi.Owner{
 		Bucket: c.to.Bucket, Key: c.to.Key, Version: c.version,
-		Manifest: record.CopiedManifestID(c.version, of), Part: int32(part),
+		Manifest: of, Part: int32(part),
 	}
 }
 
@@ -305,6 +319,9 @@ func (c sharing) manifest(ctx context.Context, m *record.Manifest, part int) err
 		}
 		if err := c.reference(ctx, owner, page.Hashes); err != nil {
 			return err
+		}
+		if c.inPlace {
+			continue
 		}
 		if err := c.s.streams.PutPage(ctx, owner, number, page); err != nil {
 			return err

@@ -91,7 +91,7 @@ func Users() []User {
 			{of("gateway.n", "activity"), "read recent denials and the last use of keys"},
 			{of("*.n", "workers", "variables", "set-variable", "repair", "snapshot"), "run operator commands"},
 			{slices.Concat(of("meta.n", "control-copy"), of("blocks.n", "control-copy")), "recover a stale control state"},
-			{of("blocks.n", "block-errors", "block-info", "retry-blocks", "purge-blocks"), "run operator commands"},
+			{of("blocks.n", "block-errors", "block-info", "retry-blocks", "purge-blocks", "lost-blocks"), "run operator commands"},
 			{slices.Concat(rows(), of("meta.n", "scan", "counters")), "check whether buckets are empty, and count objects"},
 			{slices.Concat(of("blocks.p", "put", "ref"), of("blocks.n", "put", "get", "ref")), "back blocks up and restore them"},
 			{[]string{"hangar.blocks.all.release"}, "hint that a restore has replaced a version"},

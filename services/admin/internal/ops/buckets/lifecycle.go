@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
+	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -64,7 +66,13 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 	if b.ID == at.Bucket {
 		r.FromKey, r.FromSub, r.FromExcluded = string(at.Key), string(at.Sub), len(at.Sub) > 0
 	}
-	now := o.Now()
+	now, err := o.ConfirmedTime(ctx)
+	if errors.Is(err, clockguard.ErrPaused) {
+		return work.Step{Progress: err.Error(), Done: true}, nil
+	}
+	if err != nil {
+		return work.Step{}, err
+	}
 	page, err := o.dropUploads(ctx, r, func(key string, started time.Time) bool { return expiry.Upload(b.Lifecycle, key, started).Passed(now) })
 	o.aborted.Add(page.removed)
 	if page.removed > 0 {

@@ -27,7 +27,11 @@ func (o *Ops) CleanUploads(ctx context.Context, bucket object.BucketID, age time
 	if _, _, err := o.Store.Bucket(ctx, bucket); err != nil {
 		return 0, err
 	}
-	before, unreadable := o.Now().Add(-age), []error(nil)
+	now, err := o.ConfirmedTime(ctx)
+	if err != nil {
+		return 0, err
+	}
+	before, unreadable := now.Add(-age), []error(nil)
 	r := metaapi.Range{Table: metaapi.Uploads, Bucket: bucket, Limit: scanRows}
 	for {
 		page, err := o.dropUploads(ctx, r, func(_ string, started time.Time) bool { return !started.After(before) })

@@ -24,7 +24,7 @@ func objectCommand(c *command.CLI) *cobra.Command {
 hangar bucket set BUCKET --versioning on`,
 		Example: "  hangar object deleted photos\n  hangar object restore photos 2026/\n  hangar object versions photos 2026/cat.jpg",
 	}
-	cmd.AddCommand(objectDeleted(c), objectRestore(c), objectVersionList(c))
+	cmd.AddCommand(objectDeleted(c), objectRestore(c), objectVersionList(c), objectLost(c))
 	return cmd
 }
 

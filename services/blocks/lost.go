@@ -1,0 +1,107 @@
+package blocks
+
+import (
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// A block is missing if this node has no intact copy, and lost if no other replica has one either.
+// The list of lost data is not stored: it is derived from the missing blocks, the other replicas and
+// the metadata, so it shrinks as soon as an object is restored, replaced or deleted.
+
+const (
+	// lostPageOwners is the number of references after which a page ends.
+	lostPageOwners = 128
+	// lostOwnersBytes bounds the references of one block in a page.
+	lostOwnersBytes = 16 << 10
+)
+
+// lostPage returns a page of the live references to lost blocks. The cursor is the last block's
+// hash, or a position of store.List, which begins with the hash, if that block has more references.
+func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
+	if err := o.gate.enter(); err != nil {
+		return page, err
+	}
+	defer o.gate.leave()
+	entries, next, err := o.missingPage(ctx, cursor)
+	if err == nil {
+		entries, err = o.withoutReplica(ctx, entries)
+	}
+	if err != nil {
+		return page, err
+	}
+	var owners []blockapi.Owner
+	blockOf := map[blockapi.Owner]object.Hash{}
+	for _, e := range entries {
+		for _, owner := range e.Owners {
+			if _, seen := blockOf[owner]; !seen {
+				owners, blockOf[owner] = append(owners, owner), e.Hash
+			}
+		}
+	}
+	if page.Next = next; len(owners) == 0 {
+		return page, nil
+	}
+	for i, judged := range o.service.deps.Verifier.VerifyMany(ctx, owners) {
+		if owner := owners[i]; judged.Verdict != blockapi.Dead { // without a verdict it may be needed
+			page.References = append(page.References, nodeapi.LostReference{Bucket: owner.Bucket, Key: owner.Key, Content: owner.Version, Block: blockOf[owner]})
+		}
+	}
+	return page, nil
+}
+
+// missingPage lists this node's missing blocks with their owners.
+func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []blockapi.Entry, next []byte, err error) {
+	var last object.Hash
+	copy(last[:], cursor)
+	hashes, err := o.store.Missing(last, lostPageOwners)
+	if err != nil {
+		return nil, nil, err
+	}
+	var position []byte
+	if len(cursor) > len(last) {
+		hashes, position = slices.Insert(hashes, 0, last), cursor
+	}
+	owners := 0
+	for _, h := range hashes {
+		page, err := o.store.List(ctx, blockapi.Listing{Span: blockapi.One(h), After: position, Bytes: lostOwnersBytes})
+		if entries = append(entries, page.Entries...); err != nil || page.Next != nil {
+			return entries, page.Next, err
+		}
+		for _, e := range page.Entries {
+			owners += len(e.Owners)
+		}
+		if position, next = nil, h[:]; owners >= lostPageOwners {
+			break
+		}
+	}
+	return entries, next, nil
+}
+
+// withoutReplica returns the missing blocks that no other replica can read. Errors: Unavailable if
+// a replica that may have one of them does not answer.
+func (o *operator) withoutReplica(ctx context.Context, missing []blockapi.Entry) (lost []blockapi.Entry, err error) {
+	for _, e := range missing {
+		// Resync tries the other replicas first, so that refilling a disk fetches no block twice.
+		failed, err := o.store.ResyncFailed(e.Hash)
+		if err != nil {
+			return nil, err
+		}
+		if !failed && o.service.held(blockapi.LeafOf(e.Hash)) {
+			continue
+		}
+		switch needed, err := o.lost(ctx, e.Hash); {
+		case fault.Is(err, fault.Conflict): // a replica can read it
+		case err != nil:
+			return nil, err
+		case needed:
+			lost = append(lost, e)
+		}
+	}
+	return lost, nil
+}
