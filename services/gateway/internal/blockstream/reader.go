@@ -102,6 +102,7 @@ func (p *Pipeline) Open(ctx context.Context, src Source, offset, length int64) (
 	ctx, cancel := context.WithCancel(ctx)
 	r := &reader{p: p, memory: memory, ctx: ctx, cancel: cancel, content: c, skip: offset, unrequested: length, width: min(minWidth, p.cfg.ReadWindow),
 		ended: p.BeginRead(src.Version)}
+	r.slow = 2*memory.pool.Used() >= memory.capacity // no read-ahead until the client's speed is known
 	if err := r.advance(); err != nil {
 		return nil, err // advance has released everything
 	}
@@ -128,7 +129,7 @@ type reader struct {
 	ahead       *manifestPage // the next page, which is being prefetched
 	window      []*fetch      // requested blocks, in order
 	width       int           // target length of window: see adapt
-	slow        bool          // the client took long over the last block
+	slow        bool          // the client took long to read the last block
 	current     *fetch        // the block that the caller is reading
 	rest        []byte        // the unread bytes of current
 	err         error         // returned by all further reads

@@ -13,6 +13,9 @@ import (
 const (
 	// spoolPoll is the interval at which a blocked write offers its data to the spool.
 	spoolPoll = 100 * time.Millisecond
+	// firstPoll replaces the first such interval until a client has promptly accepted fastBytes. It
+	// determines how many slow clients can arrive per second.
+	firstPoll, fastBytes = 10 * time.Millisecond, 1 << 20
 	// stallPolls is how often a blocked write checks for progress within one stall timeout.
 	stallPolls = 8
 	// drainBytes is the memory that a response needs while it is sent from the spool.
@@ -34,12 +37,12 @@ type sender struct {
 
 	// credit grows with the data that the client accepts promptly, and unsentLimit follows it.
 	credit, unsentLimit int
-	blocked             bool // the current write has waited for the client
+	began               time.Time // of the current write
 }
 
 // begin prepares for a write, which TLS may split into several calls of Write.
 func (s *sender) begin(overflow func() *spool.File) {
-	s.overflow, s.wakeAt, s.blocked = overflow, time.Time{}, false
+	s.overflow, s.wakeAt, s.began = overflow, time.Time{}, time.Now()
 	// Linux would otherwise queue up to 4 MiB for each paused client.
 	if limit := max(minUnsent, s.credit/8); limit != s.unsentLimit {
 		s.unsentLimit = limit
@@ -50,7 +53,7 @@ func (s *sender) begin(overflow func() *spool.File) {
 // end completes a write of n bytes.
 func (s *sender) end(n int) {
 	s.overflow, s.wakeAt = nil, time.Time{}
-	if s.blocked {
+	if s.backlog != nil || time.Since(s.began) > spoolPoll {
 		s.credit /= 2
 	} else {
 		s.credit = min(s.credit+n, 8*maxUnsent)
@@ -74,7 +77,6 @@ func (s *sender) Write(p []byte) (sent int, err error) {
 		if sent += n; err != nil || sent == len(p) {
 			return sent, err
 		}
-		s.blocked = true
 		// A client may read from the kernel's queue for minutes before there is room for more.
 		if now := queuedBytes(s.socket); n > 0 || now != queued {
 			progress, queued = time.Now(), now
@@ -99,6 +101,9 @@ func (s *sender) writeSome(p []byte) (int, error) {
 		interval := s.stall / stallPolls
 		if s.overflow != nil {
 			interval = min(interval, spoolPoll)
+			if s.credit < fastBytes && time.Since(s.began) < firstPoll {
+				interval = firstPoll
+			}
 		}
 		s.wakeAt = time.Now().Add(interval)
 		if err := s.socket.SetWriteDeadline(s.wakeAt); err != nil {
