@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"crypto/tls"
@@ -49,7 +50,7 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 	if err != nil {
 		return err
 	}
-	release, err := s.transfers.acquire(k.ID)
+	release, err := s.transfers.acquire(cmp.Or(k.Parent, k.ID))
 	if err != nil {
 		return err
 	}
@@ -125,6 +126,7 @@ func (s *Server) sendToGateway(ctx context.Context, r *http.Request, client forw
 	if err != nil {
 		return nil, err
 	}
+	r.Header.Set(fiber.HeaderXForwardedFor, client.Addr.String()) // gateways wait longer for a proxy to read
 	resp, err := conn.Do(r, client)
 	if err != nil {
 		s.ops.Look(ctx) // a gateway that has restarted has a new secret, which the next request needs

@@ -20,9 +20,12 @@ const (
 	// browser shows a network error instead of the response unless the server reads the whole request
 	// body. The console uploads 16 MiB per request.
 	maxDrainBytes = 32 << 20
+	// downloadTimeout bounds one write to the browser. The write may have to wait until a slow
+	// browser has read megabytes from the socket buffers.
+	downloadTimeout = 10 * time.Minute
 )
 
-// transfers counts the forwarded requests in progress.
+// transfers counts the forwarded requests in progress. A service account counts as its user.
 type transfers struct {
 	mu    sync.Mutex
 	byKey map[string]int // guarded by mu, as is total
@@ -118,7 +121,7 @@ func (b *responseBody) Read(p []byte) (int, error) {
 		return 0, errors.New("the credentials of the download were revoked")
 	}
 	n, err := b.body.Read(p)
-	if failed := b.conn.SetWriteDeadline(time.Now().Add(ioTimeout)); failed != nil {
+	if failed := b.conn.SetWriteDeadline(time.Now().Add(downloadTimeout)); failed != nil {
 		return 0, failed
 	}
 	return n, err

@@ -77,14 +77,14 @@ async function ask(path, options) {
 }
 
 // get and post are operations of the Admin API.
-export const get = (operation, query) => ask('/v2/' + operation + (query ? '?' + new URLSearchParams(query) : ''));
+export const get = (operation, query) => ask('../v2/' + operation + (query ? '?' + new URLSearchParams(query) : ''));
 export const post = (operation, body, query) =>
-  ask('/v2/' + operation + (query ? '?' + new URLSearchParams(query) : ''), { method: 'POST', body: JSON.stringify(body ?? {}) });
-export const own = (path, body) => ask('/console/' + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
+  ask('../v2/' + operation + (query ? '?' + new URLSearchParams(query) : ''), { method: 'POST', body: JSON.stringify(body ?? {}) });
+export const own = (path, body) => ask('./' + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
 
 // s3URL is the address of an S3 request at the console's own origin. The admin service signs the
 // request and forwards it to a gateway.
-export const s3URL = ({ bucket, key = '', query = {} }, more) => '/console/s3?' + new URLSearchParams({ bucket, key, query: new URLSearchParams(query), ...more });
+export const s3URL = ({ bucket, key = '', query = {} }, more) => './s3?' + new URLSearchParams({ bucket, key, query: new URLSearchParams(query), ...more });
 
 // s3 sends one S3 request, and returns its response.
 export async function s3(request, options) {
