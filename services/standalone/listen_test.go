@@ -8,6 +8,20 @@ import (
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
+func TestEndpointsUnderTheACMEDomain(t *testing.T) {
+	for addr, want := range map[string]datadir.Access{
+		":443":           {S3Endpoint: "https://s3.example.org"},
+		"192.0.2.1:3900": {S3Endpoint: "https://s3.example.org:3900"},
+		"127.0.0.1:3900": {S3Endpoint: "https://127.0.0.1:3900", CA: "ca.crt"},
+	} {
+		var c Config
+		c.Gateway.S3Addr, c.Gateway.ACME.Domains = addr, []string{"*.s3.example.org", "s3.example.org"}
+		if got := c.advertised(datadir.Access{S3Endpoint: endpoint(true, addr), CA: "ca.crt"}); got != want {
+			t.Errorf("%s: %+v", addr, got)
+		}
+	}
+}
+
 // TestWhoListensWhere: a server with a new data directory listens on loopback, a server with an old
 // data directory keeps its addresses, and explicit settings always win.
 func TestWhoListensWhere(t *testing.T) {
@@ -22,6 +36,8 @@ func TestWhoListensWhere(t *testing.T) {
 		"from before":         {&datadir.Access{}, nil, ":3900 :3904 :3903", "Other machines can connect too, as before. To keep them out: HANGAR_S3_ADDR=127.0.0.1:3900"},
 		"explicitly open":     {nil, []string{"HANGAR_S3_ADDR=:3900", "HANGAR_K2V_ADDR=", "HANGAR_ADMIN_ADDR=:3903"}, ":3900  :3903", ""},
 		"explicitly closed":   {&datadir.Access{}, []string{"HANGAR_S3_ADDR=127.0.0.1:3900", "HANGAR_K2V_ADDR=", "HANGAR_ADMIN_ADDR=127.0.0.1:3903"}, "127.0.0.1:3900  127.0.0.1:3903", ""},
+		"S3 open, K2V closed": {nil, []string{"HANGAR_S3_ADDR=:3900"}, ":3900 127.0.0.1:3904 127.0.0.1:3903", "Other machines can connect to S3 and websites. To open more: HANGAR_K2V_ADDR=:3904"},
+		"Admin API open":      {nil, []string{"HANGAR_ADMIN_ADDR=:3903"}, "127.0.0.1:3900 127.0.0.1:3904 :3903", "Other machines can connect to the Admin API."},
 		"S3 open, no more":    {nil, []string{"HANGAR_S3_ADDR=:80", "HANGAR_K2V_ADDR="}, ":80  127.0.0.1:3903", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -63,15 +63,15 @@ func awaitActive(t testing.TB, s *harness.Server, done func(active float64) bool
 	}
 }
 
-// occupy opens slowConnections connections, half of which upload and half of which download one
-// byte per second. occupy returns once the connections hold all request slots of their access key.
+// occupy opens slowConnections connections, of which two thirds upload and the rest download one
+// byte per second. occupy returns once the uploads hold all request slots of their access key.
 // The returned function stops the clients, and waits until the server has released the slots.
 func (r *sharingRig) occupy(t testing.TB) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
 	for i := range slowConnections {
 		w := &wireRequest{method: "GET", target: objectPath("large")}
-		if i%2 == 0 {
+		if i%3 != 0 {
 			w = &wireRequest{method: "PUT", target: objectPath(fmt.Sprint("slow/", i)), length: 16 << 20, payload: unsigned}
 		}
 		clients.Go(func() {
@@ -80,7 +80,7 @@ func (r *sharingRig) occupy(t testing.TB) (stop func()) {
 			}
 		})
 	}
-	awaitActive(t, r.Server, func(active float64) bool { return active >= requestsPerKey })
+	awaitActive(t, r.Server, func(active float64) bool { return active >= requestsPerKey+slowConnections/3 })
 	return func() {
 		cancel()
 		clients.Wait()

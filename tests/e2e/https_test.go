@@ -109,6 +109,7 @@ func TestHTTPSWithALocalCA(t *testing.T) {
 		must(t, containsText(strings.ReplaceAll(s.Output(), ":", ""), fmt.Sprintf("%X", sha256.Sum256(der))))
 	}
 	must(t, containsText(s.Output(), "export AWS_CA_BUNDLE="+caFile))
+	must(t, containsText(s.hangar("key", "env", harness.AccessKey), "export AWS_CA_BUNDLE='"+caFile))
 
 	must(t, containsText(s.hangar("bucket", "list"), harness.Bucket))
 	s.hangar("k2v", "insert", harness.Bucket, "partition", "sort", "value")

@@ -35,7 +35,7 @@ const nextFile = "\n---\n"
 // certificates.
 func TestProxies(t *testing.T) {
 	t.Parallel()
-	s := sharedServer(t)
+	s := harness.Start(t, "HANGAR_TRUSTED_PROXIES=127.0.0.1")
 	page, err := os.ReadFile("../../docs/operations/proxies.md")
 	must(t, err)
 	secrets := t.TempDir()
@@ -193,6 +193,7 @@ func useProxy(t *testing.T, s *harness.Server, addr, authority string) {
 		t.Errorf("read %d bytes and %v", len(back), got.Metadata)
 	}
 	refusedEarly(ctx, t, web)
+	checkForwarding(minioServer{s, t, ctx}, addr, pool)
 
 	items, err := k2v.New(k2v.Options{
 		Endpoint: "https://" + proxyNames[1], Region: harness.Region, Bucket: newBucket(t, s),

@@ -65,6 +65,11 @@ var differences = []difference{
 	{"Objects", "In listings with `metadata=true` and in events, metadata is only what the client sent: there are no entries for tags, Object Lock or encryption. Such listings read each object, so they are slower than plain ones.", nil},
 	{"Objects", "MinIO's extensions of versioning (`--excluded-prefixes`, `--exclude-folders`) and of lifecycle rules (`--expire-all-object-versions`) are refused.",
 		statusOf(root, call("PUT", probeBucket, "versioning=", strings.Replace(enableVersioning, "</Status>", "</Status><ExcludeFolders>true</ExcludeFolders>", 1)))},
+	{"Objects", "In an unsigned link, `response-*` parameters can only force a download. The others are ignored, so that a link cannot turn an upload into a web page.", nil},
+	{"Objects", "An upload is refused if a header asks for something that would not happen: `Content-Range`, `If-None-Match` with an ETag, an invalid ACL, grant, redirect or expected owner, or a tag that begins with `aws:`.",
+		statusOf(root, call("PUT", probeBucket+"/partial", "", "x", "Content-Range", "bytes 5-5/9"))},
+	{"Objects", "As on AWS, aborting an unknown multipart upload is 404. XML with unknown, missing or conflicting elements, an unknown `LocationConstraint`, and `max-keys` above 2,147,483,647 are 400.",
+		statusOf(root, call("DELETE", probeBucket+"/x", "uploadId=unknown", ""))},
 	{"Objects", "S3 Select, tiering, batch jobs and the ZIP extension are not implemented ([S3 compatibility](../s3-compatibility.md)).", nil},
 
 	{"Policies", "Bucket policies mean what they mean on AWS. They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written.",
@@ -73,6 +78,7 @@ var differences = []difference{
 			defer s.send(root, call("DELETE", "/anna-own", "policy=", ""))
 			return s.send(user{}, call("GET", "/anna-own/missing", "", "")).status()
 		}},
+	{"Policies", "A bucket policy with an unknown element, or with an action that AWS does not have for buckets, is refused. MinIO ignores a misspelled `Condition`.", nil},
 	{"Policies", "A `Deny` always holds, also of an action that MinIO does not check, such as `s3:PutObjectTagging` for an upload with tags, or `s3:ListBucketVersions` beside `s3:ListBucket`.",
 		withPolicy(anna, call("PUT", "/shared/tagged", "", "x", "X-Amz-Tagging", "a=b"), rule("Allow", "s3:*", "*"), rule("Deny", "s3:PutObjectTagging", "*"))},
 	{"Policies", "A resource such as `*-own` matches the bucket `anna-own` itself. In MinIO it needs a star at its end for that.",

@@ -76,6 +76,7 @@ func TestSameAnswersAsMinIO(t *testing.T) {
 	t.Run("mc", p.testMC)
 	t.Run("mirror", p.testMirror)
 	t.Run("watchers", p[1].testWatchers)
+	t.Run("leniency", p.testLeniency)
 	t.Run("differences", p.testDifferences)
 }
 

@@ -3,7 +3,32 @@ package sigv4
 import (
 	"strings"
 	"testing"
+	"time"
 )
+
+func TestSignedHeadersThatProxiesChange(t *testing.T) {
+	v := Verifier{Service: "s3", Secret: func(string) (string, error) { return "secret", nil }}
+	for _, c := range []struct {
+		signed, arrived Headers
+		refusal         string
+	}{
+		{Headers{{"Expect", "100-continue"}}, nil, ""},
+		{Headers{{"Content-Length", "0"}, {"Accept-Encoding", "identity"}}, Headers{{"Accept-Encoding", "gzip, br"}}, ""},
+		{Headers{{"Transfer-Encoding", "chunked"}}, Headers{{"Content-Length", "5"}}, ""},
+		{Headers{{"Content-Length", "0"}}, Headers{{"Transfer-Encoding", "chunked"}}, "them: content-length."},
+		{Headers{{"Content-Length", "0"}}, Headers{{"Content-Length", "5"}}, "does not match"},
+		{Headers{{"Content-Length", "5"}}, nil, "them: content-length."},
+		{Headers{{"Accept-Encoding", "zstd"}}, Headers{{"Accept-Encoding", "gzip, br"}}, "them: accept-encoding."},
+		{Headers{{"Range", "bytes=0-1"}, {"x-amz-meta-a_b", "c"}}, nil, "them: range, x-amz-meta-a_b."},
+	} {
+		r := &Request{Method: "PUT", RawPath: "/b/k", Host: "s3.example.org", Headers: c.signed}
+		Signer{"key", "secret", "region", "s3"}.Sign(r, UnsignedPayload, time.Now())
+		r.Headers = append(r.Headers[len(c.signed):], c.arrived...)
+		if _, err := v.Verify(r); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
 
 func TestProxyHint(t *testing.T) {
 	for _, c := range []struct {
