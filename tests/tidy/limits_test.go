@@ -34,7 +34,7 @@ var documentedLimits = []struct{ phrase, dir, expressions string }{
 	{"| # | |\n| archives", inGateway + "httpd", "documentBytes*3/4"},
 	{"unpacked | #", inGateway + "archive", "slots"},
 	{"K2V polls | #", "services/gateway", "HANGAR_K2V_MAX_POLLS"},
-	{"responses above # | #", inGateway + "items", "SmallBytes memory"},
+	{"responses above # | #", inGateway + "items", "freeBytes memory"},
 	{"console | # of #", inAdmin + "httpapi", "maxTransfersPerKey maxTransfers"},
 	{"may create # service", inAdmin + "minioapi", "maxOwnAccounts"},
 	{"name of #, a description of # and a policy of #", inAdmin + "minioapi", "maxAccountNameBytes maxDescriptionBytes maxOwnPolicyBytes"},

@@ -129,7 +129,7 @@ type reader struct {
 	ahead       *manifestPage // the next page, which is being prefetched
 	window      []*fetch      // requested blocks, in order
 	width       int           // target length of window: see adapt
-	slow        bool          // the client took long to read the last block
+	slow        bool          // the next block is requested without read-ahead
 	current     *fetch        // the block that the caller is reading
 	rest        []byte        // the unread bytes of current
 	err         error         // returned by all further reads
@@ -308,7 +308,7 @@ const minWidth = 2
 func (r *reader) adapt() {
 	switch {
 	case r.slow:
-		r.width = 1
+		r.width, r.slow = 1, false
 	case len(r.window) == 0:
 		r.width = max(r.width, min(minWidth, r.p.cfg.ReadWindow))
 	case r.window[0].inFlight.Load():
