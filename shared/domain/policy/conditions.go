@@ -17,6 +17,8 @@ type condition struct {
 	operands []operand
 	// deny is set if the condition's statement has the effect Deny.
 	deny bool
+	// minio and anonymous are copied from the statement.
+	minio, anonymous bool
 }
 
 // operator is a parsed condition operator, such as ForAnyValue:StringNotLikeIfExists.
@@ -31,6 +33,8 @@ type operator struct {
 	// null marks the operator Null, which tests whether the condition key is absent instead of
 	// comparing its value.
 	null bool
+	// ordered marks the operators that compare numbers or dates.
+	ordered bool
 }
 
 type setQualifier uint8
@@ -223,6 +227,7 @@ func findOperator(name string) (op operator, read func(string, bool) (operand, e
 	rest, op.ifExists = strings.CutSuffix(rest, "IfExists")
 	found, known := operators[rest]
 	op.fits, op.negated = found.fits, found.not
+	op.ordered = strings.HasPrefix(rest, "Numeric") || strings.HasPrefix(rest, "Date")
 	return op, found.read, known
 }
 
@@ -231,6 +236,15 @@ func (c *condition) holds(r *Request) bool {
 	switch {
 	case isUnknown(values), r.Bound != Exact && c.hasUnknownVariable(r):
 		return r.Bound.assumesApplies(c.deny)
+	case c.minio:
+		return c.holdsInMinIO(values, r)
+	}
+	return c.holdsFor(values, r)
+}
+
+// holdsFor evaluates the condition as AWS does, for the given values of its key.
+func (c *condition) holdsFor(values []string, r *Request) bool {
+	switch {
 	case c.null:
 		for i := range c.operands {
 			if c.operands[i].truth == (len(values) == 0) {

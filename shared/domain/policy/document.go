@@ -2,6 +2,7 @@ package policy
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,8 +33,8 @@ type statement struct {
 	actions    actionSet
 	resources  []template
 	conditions []condition
-	// exceptResources is set if the statement has NotResource instead of Resource.
-	exceptResources bool
+	// exceptActions and exceptResources are set if the statement has NotAction or NotResource.
+	exceptActions, exceptResources bool
 	// folder marks a statement that an earlier release generated for an access key restricted to a
 	// prefix. The wildcard in such a statement must not allow removing legal holds: see
 	// splitLegalHold.
@@ -43,6 +44,8 @@ type statement struct {
 	// action patterns in lower case.
 	minio, outsideS3 bool
 	admin            []pattern
+	// anonymous marks a statement that was imported from a MinIO bucket policy: see anonymousSid.
+	anonymous bool
 }
 
 // principals is the Principal or NotPrincipal element of a statement.
@@ -288,10 +291,14 @@ func parseStatement(text []byte, bucket *string, variables, minio bool) (*statem
 	if sid := in["Sid"]; sid != nil && (sid[0] != '"' || json.Unmarshal(sid, &s.sid) != nil) {
 		return nil, malformed("Invalid policy syntax.", "a Sid is text")
 	}
+	s.anonymous = bucket != nil && strings.HasPrefix(s.sid, anonymousSid)
 	for _, step := range []func(map[string]json.RawMessage, *string, bool) error{s.parsePrincipals, s.parseActions, s.parseResources, s.parseConditions} {
 		if err := step(in, bucket, variables); err != nil {
 			return nil, err
 		}
+	}
+	if s.anonymous {
+		s.adaptAnonymousActions()
 	}
 	return &s, nil
 }
@@ -385,7 +392,7 @@ func (s *statement) parseActions(in map[string]json.RawMessage, bucket *string, 
 			return malformed(invalid, "%q", name)
 		}
 	}
-	if not {
+	if s.exceptActions = not; not {
 		s.actions = s.actions.complement()
 	}
 	s.folder = bucket == nil && !not && !s.deny && isLegacyFolderPolicy(names)
@@ -426,7 +433,9 @@ func (s *statement) parseResources(in map[string]json.RawMessage, bucket *string
 		}
 		aims[onBucket] = aims[onBucket] || !strings.Contains(resource, "/")
 		aims[onObject] = aims[onObject] || strings.ContainsAny(resource, "/*")
-		s.resources = append(s.resources, t)
+		if !s.ignoresValue(resource, not) {
+			s.resources = append(s.resources, t)
+		}
 	}
 	if bucket == nil || not {
 		return nil
@@ -459,7 +468,7 @@ func (s *statement) parseConditions(in map[string]json.RawMessage, _ *string, va
 			return malformed("Invalid Condition type : "+name, "")
 		}
 		for fact, text := range facts {
-			c := condition{operator: op, deny: s.deny}
+			c := condition{operator: op, deny: s.deny, minio: s.minio || s.anonymous, anonymous: s.anonymous}
 			skips := s.skipsClaims(op.negated || op.null || op.ifExists || op.qualifier == allOf)
 			if c.key, known = s.findKey(fact); !known && (!skips || !isClaim(fact)) {
 				return malformed("Policy has an invalid condition key", "%q", fact)
@@ -482,7 +491,12 @@ func (s *statement) parseConditions(in map[string]json.RawMessage, _ *string, va
 				if err != nil {
 					return withReason("Invalid condition value for "+fact, err)
 				}
-				c.operands = append(c.operands, o)
+				if decoded, err := base64.StdEncoding.DecodeString(value); err == nil && c.minio && strings.HasSuffix(name, "BinaryEquals") {
+					o.text.fixed = literal(string(decoded))
+				}
+				if !s.ignoresValue(value, op.negated) {
+					c.operands = append(c.operands, o)
+				}
 			}
 			s.conditions = append(s.conditions, c)
 		}

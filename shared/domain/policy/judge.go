@@ -106,14 +106,15 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 		return Denied, Statement{}
 	}
 	other := at
-	if d.minio && r.MinIOAction != "" {
+	if r.MinIOAction != "" {
 		other = actionIndex[strings.ToLower(r.MinIOAction)]
 	}
 	resources := d.resources(r)
 	verdict := Silent
 	for i := range d.statements {
 		s := &d.statements[i]
-		if verdict == Allowed && !s.deny && allowing == nil || !s.actions.has(at) && !s.actions.has(other) || !s.applies(r, resources) {
+		named := s.actions.has(at) || (s.minio || s.anonymous) && s.actions.has(other)
+		if verdict == Allowed && !s.deny && allowing == nil || !named || !s.applies(r, resources) {
 			continue
 		}
 		if s.deny {
@@ -157,7 +158,7 @@ func (r *Request) isID(name string) bool {
 }
 
 func (s *statement) applies(r *Request, resources []matchText) bool {
-	return s.principals.include(r.Principal) && s.covers(r, resources) && s.conditionsHold(r)
+	return s.principals.include(r.Principal) && (!s.anonymous || r.Principal == "") && s.covers(r, resources) && s.conditionsHold(r)
 }
 
 func (s *statement) conditionsHold(r *Request) bool {
@@ -178,6 +179,9 @@ func (s *statement) covers(r *Request, resources []matchText) bool {
 				continue
 			}
 			fits, filled := s.matchesResource(&s.resources[i], &resources[j], r)
+			if s.minio || s.anonymous {
+				fits = s.matchesInMinIO(fits, &s.resources[i], resources[j].text, r)
+			}
 			if fits {
 				return !s.exceptResources
 			}

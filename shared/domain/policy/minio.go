@@ -3,6 +3,7 @@ package policy
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -36,6 +37,14 @@ func (d *Document) MinIO() bool { return d != nil && d.minio }
 // join returns one document with the statements of all given documents. The callback may change a
 // statement, and reports whether to keep the statement.
 func join(texts [][]byte, edit func(map[string]json.RawMessage) (bool, error)) ([]byte, error) {
+	return joinWithPrincipals(texts, func(s map[string]json.RawMessage) (bool, error) {
+		delete(s, "Principal") // MinIO ignores Principal, so users attach bucket policies unchanged
+		return edit(s)
+	})
+}
+
+// joinWithPrincipals is like join, and keeps the element Principal.
+func joinWithPrincipals(texts [][]byte, edit func(map[string]json.RawMessage) (bool, error)) ([]byte, error) {
 	joined := struct {
 		Version   string
 		Statement []map[string]json.RawMessage
@@ -50,7 +59,6 @@ func join(texts [][]byte, edit func(map[string]json.RawMessage) (bool, error)) (
 			if err := json.Unmarshal(one, &s); err != nil || s == nil {
 				return nil, malformed("Invalid policy syntax.", "%.100s is not a JSON object", one)
 			}
-			delete(s, "Principal") // MinIO ignores Principal, so users attach bucket policies unchanged
 			for name, value := range s {
 				if string(value) == "null" || string(value) == "[]" { // MinIO's libraries write unused elements as null or []
 					delete(s, name)
@@ -138,11 +146,37 @@ func (s *statement) parseMinIOActions(names []string, not bool) error {
 			return malformed(invalid, "%q: actions of admin:, kms: and sts: need an Action list without those of s3:", name)
 		case s.outsideS3:
 			s.admin = append(s.admin, glob(lower))
+		case s.deny && not && !spelledAsInMinIO(name): // MinIO exempts nothing by such a name
 		case !s.actions.addNamed(name, true):
 			return malformed(invalid, "%q", name)
 		}
 	}
-	named := s.actions
+	if s.deny && !s.outsideS3 && not != slices.Contains(names, "*") {
+		s.admin = []pattern{glob("*")}
+	}
+	s.exceptActions = not
+	s.addMinIOAliases()
+	for action, checked := range minioAlso {
+		// A wildcard must not grant more than the action that MinIO checks.
+		explicit := slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, action) })
+		if strings.HasSuffix(checked, "policy") && !explicit && s.actions.has(actionIndex[checked]) == s.deny {
+			if s.actions.remove(actionIndex[action]); s.deny {
+				s.actions.add(actionIndex[action])
+			}
+		}
+	}
+	return nil
+}
+
+// spelledAsInMinIO reports whether a pattern matches some action when case matters.
+func spelledAsInMinIO(name string) bool {
+	p := glob(strings.Replace(name, "tBucketCors", "tBucketCORS", 1))
+	return slices.ContainsFunc(catalogue, func(a action) bool { return p.matches(&matchText{text: a.name}) })
+}
+
+// addMinIOAliases turns the actions that a statement names into the actions that it applies to.
+func (s *statement) addMinIOAliases() {
+	named, not := s.actions, s.exceptActions
 	for action, includedIn := range minioAlso {
 		if named.has(actionIndex[includedIn]) {
 			s.actions.add(actionIndex[action])
@@ -163,7 +197,6 @@ func (s *statement) parseMinIOActions(names []string, not bool) error {
 	if not {
 		s.actions = s.actions.complement()
 	}
-	return nil
 }
 
 // isClaim reports whether a condition key refers to a claim in an identity provider's token.
@@ -182,12 +215,15 @@ func hasClaimVariable(text string) bool {
 func (s *statement) skipsClaims(inverted bool) bool { return s.minio && !s.deny && !inverted }
 
 // judgeAdmin is like Judge, for an action of MinIO's admin API. Only statements that name actions
-// with the prefix "admin:" count.
+// with the prefix "admin:" can allow it. As in MinIO, a Deny of "*" or with NotAction also denies it.
 func (d *Document) judgeAdmin(r *Request) Verdict {
 	action, verdict := &matchText{text: strings.ToLower(r.Action)}, Silent
 	for i := range d.statements {
 		s := &d.statements[i]
 		if !slices.ContainsFunc(s.admin, func(p pattern) bool { return p.matches(action) }) || !s.conditionsHold(r) {
+			continue
+		}
+		if !s.outsideS3 && !s.covers(r, []matchText{{text: "/"}}) {
 			continue
 		}
 		if s.deny {
@@ -196,4 +232,26 @@ func (d *Document) judgeAdmin(r *Request) Verdict {
 		verdict = Allowed
 	}
 	return verdict
+}
+
+// Canonical returns a form of a policy for comparisons, with sorted keys and arrays:
+// MinIO writes sets in random order.
+func Canonical(text json.RawMessage) string {
+	var object map[string]json.RawMessage
+	var array []json.RawMessage
+	var members []string
+	switch {
+	case json.Unmarshal(text, &object) == nil:
+		for name, value := range object {
+			members = append(members, fmt.Sprintf("%q:%s", name, Canonical(value)))
+		}
+	case json.Unmarshal(text, &array) == nil:
+		for _, value := range array {
+			members = append(members, Canonical(value))
+		}
+	default:
+		return string(text)
+	}
+	slices.Sort(members)
+	return fmt.Sprint(members)
 }

@@ -116,7 +116,7 @@ func (m *userImport) parsePolicy(ctx context.Context, text json.RawMessage) (*po
 
 func (m *userImport) importPolicy(ctx context.Context, v *control.View, name string, text json.RawMessage) (bool, error) {
 	if have := newResolver(v).policies[name]; have != nil {
-		if canonicalJSON(have.Text) == canonicalJSON(text) {
+		if policy.Canonical(have.Text) == policy.Canonical(text) {
 			return false, nil
 		}
 		// MinIO lets operators redefine a built-in policy.
@@ -128,27 +128,6 @@ func (m *userImport) importPolicy(ctx context.Context, v *control.View, name str
 		return false, err
 	}
 	return true, m.SetPolicy(ctx, name, text)
-}
-
-// canonicalJSON sorts the keys and arrays of a policy: MinIO writes sets in random order.
-func canonicalJSON(text json.RawMessage) string {
-	var object map[string]json.RawMessage
-	var array []json.RawMessage
-	var members []string
-	switch {
-	case json.Unmarshal(text, &object) == nil:
-		for name, value := range object {
-			members = append(members, fmt.Sprintf("%q:%s", name, canonicalJSON(value)))
-		}
-	case json.Unmarshal(text, &array) == nil:
-		for _, value := range array {
-			members = append(members, canonicalJSON(value))
-		}
-	default:
-		return string(text)
-	}
-	slices.Sort(members)
-	return fmt.Sprint(members)
 }
 
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/shared/domain/policy"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 
@@ -25,6 +26,9 @@ type Facts struct {
 	tls     string // TLS version, or empty if unknown
 	keyID   string // empty for anonymous requests
 	headers sigv4.Headers
+	// derived is set for service accounts and temporary credentials, and proxied for a request from
+	// a trusted proxy.
+	derived, proxied bool
 	// These fields are copied from sigv4.Identity, so that long polls do not keep the whole struct in
 	// memory.
 	region        string // empty for anonymous requests and Signature Version 2
@@ -41,7 +45,8 @@ func (o *Options) Facts(r *httpd.Request, headers sigv4.Headers, identity *sigv4
 	f := &Facts{now: o.Now(), source: r.Remote.Addr().Unmap(), secure: r.TLS || o.behindTLS(headers), tls: r.TLSVersion, keyID: keyID, headers: headers,
 		clusterRegion: o.Region, region: identity.Region, presigned: identity.Presigned, signed: identity.Date,
 		payload: identity.Payload, sha256: identity.PayloadSHA256}
-	if config.Networks(o.TrustedProxies).Contains(f.source) {
+	f.derived = identity.KeyID != "" && identity.KeyID != keyID
+	if f.proxied = config.Networks(o.TrustedProxies).Contains(f.source); f.proxied {
 		proto, told := headers.Get("x-forwarded-proto")
 		f.secure = f.secure || strings.EqualFold(proto, "https")
 		if version := o.forwardedTLS(headers); version != "" || told > 0 {
@@ -85,7 +90,7 @@ func (f *Facts) Source() netip.Addr { return f.source }
 // outlive the request.
 func (f *Facts) Detach() {
 	var kept sigv4.Headers
-	for _, name := range [...]string{"user-agent", "referer"} {
+	for _, name := range [...]string{"user-agent", "referer", "x-forwarded-for", "x-real-ip"} {
 		if value, n := f.headers.Get(name); n > 0 {
 			kept = append(kept, sigv4.Header{Name: name, Value: strings.Clone(value)})
 		}
@@ -105,6 +110,15 @@ func (f *Facts) Of(key string) []string {
 	case "aws:sourceip":
 		if f.source.IsValid() {
 			return []string{f.source.String()}
+		}
+	case policy.MinIOFact + "aws:sourceip": // MinIO believes any client; here the claim can only deny
+		if claimed := append(f.header("x-forwarded-for"), f.header("x-real-ip")...); len(claimed) > 0 && !f.proxied {
+			first, _, _ := strings.Cut(claimed[0], ",")
+			return []string{strings.TrimSpace(first)}
+		}
+	case policy.MinIOFact + "aws:principaltype":
+		if f.derived {
+			return []string{"AssumedRole", "Account"} // the latter if the parent is the root user
 		}
 	case "aws:useragent":
 		return f.header("user-agent")
