@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Query selects the entries of a listing.
@@ -38,8 +39,9 @@ func (b *Bucket) Pages(q Query) *Pages { return &Pages{b: b, q: q} }
 // More reports whether there is another page.
 func (p *Pages) More() bool { return !p.ended }
 
-// Next returns the next page, in the order of the response. After an error, Next can be called
-// again. If the store lists versions without their ids, the error satisfies Unsupported.
+// Next returns the next page, with the versions of each key together and the newest first. After an
+// error, Next can be called again.
+// If the store lists versions without their ids, the error satisfies Unsupported.
 func (p *Pages) Next(ctx context.Context) ([]Version, error) {
 	out, err := p.b.call(ctx, &request{method: http.MethodGet, query: p.query()})
 	if err != nil {
@@ -60,7 +62,30 @@ func (p *Pages) Next(ctx context.Context) ([]Version, error) {
 		return nil, &Error{Message: "the listing does not advance"}
 	}
 	p.q.After, p.position, p.q.FirstPage, p.ended = after, position, 0, !got.more
+	if p.q.Versions && !fromHangar(out.header) {
+		orderVersions(got.versions, got.nextKey)
+	}
 	return got.versions, nil
+}
+
+// orderVersions sorts a page that lists its delete markers apart from its versions, or the current
+// version of a key after an older one. Any other page keeps its order, which is more exact than the
+// timestamps. The key that the next page continues stays last.
+func orderVersions(page []Version, continued string) {
+	runs, misplaced := 1, false
+	for i := 1; i < len(page); i++ {
+		if page[i].Marker != page[i-1].Marker {
+			runs++
+		}
+		misplaced = misplaced || page[i].Latest && !page[i-1].Latest && page[i].Key == page[i-1].Key
+	}
+	if runs != 2 && !misplaced {
+		return
+	}
+	one := map[bool]int{true: 1}
+	slices.SortStableFunc(page, func(a, b Version) int {
+		return cmp.Or(one[a.Key == continued]-one[b.Key == continued], strings.Compare(a.Key, b.Key), one[b.Latest]-one[a.Latest], b.Modified.Compare(a.Modified))
+	})
 }
 
 func (p *Pages) query() url.Values {
@@ -152,29 +177,48 @@ func (l *Listing) Seek(ctx context.Context, key string) ([]Version, error) {
 	return found, nil
 }
 
-// fetch reads and sorts the next page, because some stores list delete markers separately from
-// versions.
+// fetch reads the next page, and sorts it for stores that do not list keys in byte order.
 func (l *Listing) fetch(ctx context.Context) (err error) {
 	l.page, err = l.pages.Next(ctx)
-	rank := map[bool]int{true: -1}
-	slices.SortStableFunc(l.page, func(a, b Version) int {
-		return cmp.Or(strings.Compare(a.Key, b.Key), rank[a.Latest]-rank[b.Latest], b.Modified.Compare(a.Modified))
-	})
+	slices.SortStableFunc(l.page, func(a, b Version) int { return strings.Compare(a.Key, b.Key) })
 	return err
 }
 
 // ListBuckets returns the names of the store's buckets. The Address must have an empty Name.
 func (b *Bucket) ListBuckets(ctx context.Context) (names []string, err error) {
+	list, err := b.DescribeBuckets(ctx)
+	return list.Names, err
+}
+
+// BucketList describes the buckets that an access key can see.
+type BucketList struct {
+	Names []string
+	// Created holds the creation times by name. Of two buckets with one name, the later one counts.
+	Created map[string]time.Time
+	// Garage is set if the store answers as Garage does, where a name may be local to the key.
+	Garage bool
+}
+
+// DescribeBuckets is like ListBuckets, with more detail.
+func (b *Bucket) DescribeBuckets(ctx context.Context) (BucketList, error) {
+	list := BucketList{Created: map[string]time.Time{}}
 	for query := (url.Values{}); ; {
 		var got struct {
-			Names []string `xml:"Buckets>Bucket>Name"`
-			Token string   `xml:"ContinuationToken"`
+			Buckets []struct{ Name, CreationDate string } `xml:"Buckets>Bucket"`
+			Owner   string                                `xml:"Owner>ID"`
+			Token   string                                `xml:"ContinuationToken"`
 		}
-		if _, err := b.read(ctx, &request{method: http.MethodGet, query: query}, "ListAllMyBucketsResult", &got); err != nil {
-			return nil, err
+		h, err := b.read(ctx, &request{method: http.MethodGet, query: query}, "ListAllMyBucketsResult", &got)
+		if err != nil {
+			return BucketList{}, err
 		}
-		if names = append(names, got.Names...); got.Token == "" || got.Token == query.Get("continuation-token") {
-			return names, nil
+		list.Garage = got.Owner == b.at.KeyID && h.Get(headerRequestID) == "" && strings.HasPrefix(got.Owner, "GK")
+		for _, one := range got.Buckets {
+			list.Names = append(list.Names, one.Name)
+			list.Created[one.Name], _ = time.Parse(time.RFC3339, one.CreationDate) // zero if the store does not say
+		}
+		if got.Token == "" || got.Token == query.Get("continuation-token") {
+			return list, nil
 		}
 		query.Set("continuation-token", got.Token)
 	}

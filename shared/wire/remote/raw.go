@@ -16,3 +16,10 @@ func (b *Bucket) Raw(ctx context.Context, method, key string, query url.Values, 
 	}
 	return b.transport.RoundTrip(r)
 }
+
+// Document sends a request for a subresource of the bucket, such as "lifecycle", and returns the
+// body of the response.
+func (b *Bucket) Document(ctx context.Context, method, name string, document []byte) ([]byte, error) {
+	out, err := b.call(ctx, &request{method: method, query: subresource(name), document: document})
+	return out.body, err
+}

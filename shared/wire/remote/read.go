@@ -109,7 +109,7 @@ type Selection struct {
 }
 
 func (s *Selection) request(method string) *request {
-	r := &request{method: method, key: s.Key, versionID: s.VersionID, header: http.Header{}}
+	r := &request{method: method, key: s.Key, versionID: s.VersionID, header: http.Header{}, asStored: true}
 	if s.Part > 0 {
 		r.query = url.Values{"partNumber": {strconv.Itoa(s.Part)}}
 	} else if s.Length > 0 {

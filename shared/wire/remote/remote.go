@@ -66,6 +66,7 @@ type Bucket struct {
 	// The flag `hangar` is set once a response has come from a Hangar server. Examine sets the flag
 	// `replicas` if the store accepts replicas.
 	hangar, replicas atomic.Bool
+	minio            atomic.Bool // a response has come from MinIO
 
 	// The mutex `probing` allows one feature probe at a time. The locks in `names` serialize writes
 	// to keys that the store may normalize to the same key.
@@ -131,6 +132,9 @@ func (b *Bucket) Close() { b.transport.CloseIdleConnections() }
 
 // IsHangar reports whether a response has shown that the store is a Hangar server.
 func (b *Bucket) IsHangar() bool { return b.hangar.Load() }
+
+// IsMinIO reports whether a response has shown that the store is a MinIO server.
+func (b *Bucket) IsMinIO() bool { return b.minio.Load() }
 
 // OverwritesNull reports whether the replica of a null version replaces the store's own null
 // version, as MinIO does. Hangar keeps both null versions. The result is valid only after Greet.

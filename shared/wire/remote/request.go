@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -49,6 +50,10 @@ type request struct {
 	size     int64
 	// timeout replaces answerTimeout.
 	timeout time.Duration
+	// asStored asks for an object in its stored encoding: see undoTranscoding. acceptEncoding replaces
+	// "identity".
+	asStored       bool
+	acceptEncoding string
 }
 
 // subresource returns the query for an S3 subresource, such as "tagging".
@@ -88,7 +93,7 @@ func (b *Bucket) build(ctx context.Context, at *site, r *request) (*http.Request
 	}
 	// The remaining headers are not signed, because Google's front end and Cloudflare's proxy rewrite
 	// Accept-Encoding.
-	h.Set("Accept-Encoding", "identity")
+	h.Set("Accept-Encoding", cmp.Or(r.acceptEncoding, "identity"))
 	h.Set("User-Agent", "Hangar")
 	if r.size >= continueBytes {
 		h.Set("Expect", "100-continue")
@@ -121,6 +126,11 @@ func (b *Bucket) sendTo(ctx context.Context, at *site, r *request) (*http.Respon
 	}
 	if fromHangar(resp.Header) {
 		b.hangar.Store(true)
+	} else if !b.IsMinIO() && fromMinIO(resp.Header) {
+		b.minio.Store(true)
+	}
+	if resp.StatusCode/100 == 2 && r.asStored && mayBeTranscoded(resp) {
+		return b.undoTranscoding(ctx, at, *r, resp)
 	}
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
@@ -133,6 +143,16 @@ func (b *Bucket) sendTo(ctx context.Context, at *site, r *request) (*http.Respon
 // fromHangar recognizes a response from a Hangar server by the header X-Amz-Id-2, because proxies
 // may rewrite the Server header.
 func fromHangar(h http.Header) bool { return h.Get("X-Amz-Id-2") == "hangar" }
+
+const headerRequestID = "X-Amz-Request-Id"
+
+// minioRequestID matches the time in nanoseconds, in hex.
+var minioRequestID = regexp.MustCompile(`^[12][0-9A-F]{15}$`)
+
+// fromMinIO recognizes a response from MinIO, also through a proxy that rewrites the Server header.
+func fromMinIO(h http.Header) bool {
+	return strings.HasPrefix(h.Get("Server"), "MinIO") || h.Get("X-Xss-Protection") != "" && minioRequestID.MatchString(h.Get(headerRequestID))
+}
 
 // response is a successful response that has been read.
 type response struct {
