@@ -229,7 +229,7 @@ func (s *Service) restoreVersions(ctx context.Context, at versions.Location, sav
 		}
 		copies = replication.Tell(ctx, nil, b.RemotesOf(at.Key), at, s.Now)
 	}
-	store := versions.Store{Rows: s.Rows, Now: s.Now, Pages: s.Pages, Identities: func() bool { return v.Cluster.Level >= feature.Identities }}
+	store := versions.Store{Rows: s.Rows, Now: s.Now, Confirm: s.Confirm, Pages: s.Pages, Identities: func() bool { return v.Cluster.Level >= feature.Identities }}
 	done, err := store.Update(copies.Context(ctx), at, copies.Deciding(func(c *versions.Change) error {
 		results, changed, err := c.Restore(saved, rules)
 		for i, r := range results {
