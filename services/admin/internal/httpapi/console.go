@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"cmp"
+	"crypto/pbkdf2"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
 	"encoding/json"
@@ -181,6 +183,19 @@ func loopback(host string) bool {
 // hostChars are the characters allowed in the host name, which comes from an untrusted header.
 const hostChars = "0123456789abcdefghijklmnopqrstuvwxyz-.:[]"
 
+// deriveSessionKey returns a function for a secret that only admin processes know. The derivation
+// is slow, so that a session cookie does not help to guess the configured admin token.
+func deriveSessionKey(adminToken string) func() string {
+	const iterations = 200_000
+	return sync.OnceValue(func() string {
+		key, err := pbkdf2.Key(sha256.New, adminToken, []byte("hangar console sessions"), iterations, sha256.Size)
+		if err != nil {
+			panic(err) // the parameters are constant
+		}
+		return hex.EncodeToString(key)
+	})
+}
+
 // secretOf returns the secret that signs a session, or "" if the session's token or key is no
 // longer valid.
 func (s *Server) secretOf(session console.Session) string {
@@ -191,8 +206,9 @@ func (s *Server) secretOf(session console.Session) string {
 	case console.ByConfigured:
 		return hex.EncodeToString(s.adminToken[:])
 	case console.ByToken:
-		if t := v.Token(session.ID); t != nil && !t.Expired(now) {
-			return v.SessionSecret(t)
+		if t := v.Token(session.ID); t != nil && !t.Expired(now) && v.SessionSecret(t) != "" {
+			// Every node and every backup has the token's record, so that alone must not sign a session.
+			return v.SessionSecret(t) + " " + s.sessionKey()
 		}
 	case console.ByKey:
 		if k, _ := v.UsableKey(session.ID, now); k != nil && v.Cluster.Level < feature.Authenticated {

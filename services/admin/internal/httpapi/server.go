@@ -86,6 +86,7 @@ type Server struct {
 	auditor      *auditor.Auditor
 	proxies      config.Networks
 	adminToken   [32]byte // SHA-256, so that comparing leaks no length
+	sessionKey   func() string
 	metricsToken *[32]byte
 	checks       *telemetry.Health
 	s3Root       string
@@ -101,7 +102,7 @@ type Server struct {
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
-	s := &Server{ops: o.Ops, day: o.Day, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: o.Log}
+	s := &Server{ops: o.Ops, day: o.Day, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), sessionKey: deriveSessionKey(o.AdminToken), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: o.Log}
 	if s.log == nil {
 		s.log = slog.Default()
 	}
