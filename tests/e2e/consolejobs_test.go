@@ -99,7 +99,7 @@ func TestConsoleJobs(t *testing.T) {
 	p.shows("5.0 GiB")
 	public := s.S3 + "/photos/cat.txt"
 	answers(public, http.StatusForbidden)
-	job("let everybody read the bucket", "anyone can read all files", "Settings of photos", "Change Public access", "Make public")
+	job("let everybody read the bucket", "public: read", "Settings of photos", "Change Public access", "Make public")
 	answers(public, http.StatusOK)
 	job("delete the file", "cat.txt deleted.", "photos", "Delete cat.txt", "Delete")
 	answers(public, http.StatusForbidden) // anonymous clients may not list the bucket, so they get 403 instead of 404
@@ -113,6 +113,6 @@ func TestConsoleJobs(t *testing.T) {
 	for _, step := range []string{`"Settings of photos"`, `"Change Public access"`, `"Only this folder=cat"`, `"Save"`} {
 		p.script(fmt.Sprintf(stepScript, step))
 	}
-	p.shows("anyone can read cat/")
+	p.shows("read in cat/")
 	answers(public, http.StatusForbidden)
 }

@@ -123,6 +123,9 @@ func TestSignInWithOpenID(t *testing.T) {
 	if _, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &bucket, Key: aws.String("k")}); code(err) != "AccessDenied" {
 		t.Errorf("who signed in may delete: %v", err)
 	}
+	if out := hangarOn(t, s, 0, "access", "denials"); !strings.Contains(out, "user "+user) {
+		t.Errorf("the record of the request does not name the token's subject:\n%s", out)
+	}
 	if _, err := ask(token[:len(token)-4] + "AAAA"); err == nil {
 		t.Error("an altered token is taken")
 	}

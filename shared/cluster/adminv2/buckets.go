@@ -17,27 +17,31 @@ type LocalAlias struct {
 
 // BucketItem is a bucket in a list.
 type BucketItem struct {
-	ID            BucketID     `json:"id"`
-	Created       time.Time    `json:"created"`
-	GlobalAliases []string     `json:"globalAliases"`
-	LocalAliases  []LocalAlias `json:"localAliases"`
+	ID            BucketID      `json:"id"`
+	Created       time.Time     `json:"created"`
+	GlobalAliases []string      `json:"globalAliases"`
+	LocalAliases  []LocalAlias  `json:"localAliases"`
+	Public        *PublicAccess `json:"public,omitempty" jsonschema:"an extension: absent unless anonymous requests have access"`
 }
 
 // BucketInfo describes a bucket.
 type BucketInfo struct {
-	ID                             BucketID        `json:"id"`
-	Created                        time.Time       `json:"created"`
-	GlobalAliases                  []string        `json:"globalAliases"`
-	WebsiteAccess                  bool            `json:"websiteAccess"`
-	WebsiteConfig                  *WebsiteConfig  `json:"websiteConfig"`
-	Keys                           []BucketInfoKey `json:"keys"`
-	PolicyKeys                     []BucketInfoKey `json:"policyKeys,omitempty" jsonschema:"keys that have no rights to the bucket, and a policy that lets them use it or a part of it"`
-	Objects                        int64           `json:"objects"`
-	Bytes                          int64           `json:"bytes"`
-	UnfinishedUploads              int64           `json:"unfinishedUploads"`
-	UnfinishedMultipartUploads     int64           `json:"unfinishedMultipartUploads"`
-	UnfinishedMultipartUploadParts int64           `json:"unfinishedMultipartUploadParts"`
-	UnfinishedMultipartUploadBytes int64           `json:"unfinishedMultipartUploadBytes"`
+	ID                             BucketID          `json:"id"`
+	Created                        time.Time         `json:"created"`
+	GlobalAliases                  []string          `json:"globalAliases"`
+	WebsiteAccess                  bool              `json:"websiteAccess"`
+	WebsiteConfig                  *WebsiteConfig    `json:"websiteConfig"`
+	Keys                           []BucketInfoKey   `json:"keys"`
+	PolicyKeys                     []BucketInfoKey   `json:"policyKeys,omitempty" jsonschema:"keys that have no rights to the bucket, and a policy that lets them use it or a part of it"`
+	Public                         *PublicAccess     `json:"public,omitempty" jsonschema:"an extension: absent unless anonymous requests have access"`
+	Access                         []PrincipalAccess `json:"access,omitzero" jsonschema:"with the parameter access: who can access the bucket, by any mechanism"`
+	RemainingAccess                []PrincipalAccess `json:"remainingAccess,omitempty" jsonschema:"from DenyBucketKey: how the holder of the key still has the revoked permissions"`
+	Objects                        int64             `json:"objects"`
+	Bytes                          int64             `json:"bytes"`
+	UnfinishedUploads              int64             `json:"unfinishedUploads"`
+	UnfinishedMultipartUploads     int64             `json:"unfinishedMultipartUploads"`
+	UnfinishedMultipartUploadParts int64             `json:"unfinishedMultipartUploadParts"`
+	UnfinishedMultipartUploadBytes int64             `json:"unfinishedMultipartUploadBytes"`
 	// NoncurrentVersions and NoncurrentBytes extend Garage's API, and count noncurrent versions,
 	// including delete markers. Noncurrent versions count towards quotas.
 	NoncurrentVersions int64 `json:"noncurrentVersions"`

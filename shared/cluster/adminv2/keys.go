@@ -12,7 +12,8 @@ type KeyItem struct {
 	Created    time.Time  `json:"created"`
 	Expiration *time.Time `json:"expiration"`
 	Expired    bool       `json:"expired"`
-	Disabled   bool       `json:"disabled,omitempty" jsonschema:"an extension: the key was disabled with mc admin, and counts as expired until it is enabled"`
+	Disabled   bool       `json:"disabled,omitempty" jsonschema:"an extension: the key is disabled, and counts as expired until it is enabled"`
+	LastUse    *KeyUse    `json:"lastUse,omitempty" jsonschema:"with the parameter access"`
 }
 
 // KeyPerm holds the global permissions of an access key.
@@ -34,7 +35,7 @@ type KeyInfo struct {
 	Created         time.Time       `json:"created"`
 	Expiration      *time.Time      `json:"expiration"`
 	Expired         bool            `json:"expired"`
-	Disabled        bool            `json:"disabled,omitempty" jsonschema:"an extension: the key was disabled with mc admin, and counts as expired until it is enabled"`
+	Disabled        bool            `json:"disabled,omitempty" jsonschema:"an extension: the key is disabled, and counts as expired until it is enabled"`
 	SecretAccessKey *string         `json:"secretAccessKey,omitempty"`
 	Permissions     KeyPerm         `json:"permissions"`
 	Buckets         []KeyInfoBucket `json:"buckets"`
@@ -48,6 +49,11 @@ type KeyInfo struct {
 	// Renewed and OldSecretExpiration extend Garage's API.
 	Renewed             *time.Time `json:"renewed,omitempty" jsonschema:"when the key got its newest secret; missing if that is its first one"`
 	OldSecretExpiration *time.Time `json:"oldSecretExpiration,omitempty" jsonschema:"until when the secret before the newest one is valid too; missing if it is not"`
+	// The remaining fields extend Garage's API.
+	CreatesByPolicy bool           `json:"createsByPolicy,omitempty" jsonschema:"with the parameter access: attached policies or the parent key may allow creating buckets"`
+	ServiceAccounts []string       `json:"serviceAccounts,omitempty" jsonschema:"with the parameter access: the keys that act as this one"`
+	Access          []BucketAccess `json:"access,omitzero" jsonschema:"with the parameter access: the buckets that the key can access, by any mechanism"`
+	LastUse         *KeyUse        `json:"lastUse,omitempty" jsonschema:"with the parameter access"`
 }
 
 // KeyRenewal is the body of RenewKey.
@@ -84,6 +90,8 @@ type KeyChange struct {
 	Policy json.RawMessage `json:"policy,omitempty"`
 	// Folder extends Garage's API.
 	Folder *KeyFolder `json:"folder,omitempty" jsonschema:"instead of a policy: a part of a bucket that the key may use"`
+	// Disabled extends Garage's API.
+	Disabled *bool `json:"disabled,omitempty" jsonschema:"true refuses all requests of the key, and false enables it again"`
 }
 
 // KeyFolder grants access to the objects under a prefix in a bucket.

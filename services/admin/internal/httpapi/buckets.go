@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/analyzer"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
 	"hangar.example/hangar.git/services/admin/internal/wire"
@@ -24,6 +26,7 @@ func listBuckets(c call) ([]adminv2.BucketItem, error) {
 		for _, l := range v.LocalAliases(b.ID) {
 			item.LocalAliases = append(item.LocalAliases, adminv2.LocalAlias{AccessKeyID: l.KeyID, Alias: l.Name})
 		}
+		item.Public = analyzer.Public(v, b)
 		items = append(items, item)
 	}
 	return items, err
@@ -229,8 +232,19 @@ func denyBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Buckets.Deny(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
-	return changed(c, id, r, err)
+	revoked := catalog.Permission(*in.Permissions)
+	if c.Query(withKeyPolicy.Name) == "true" {
+		if err := c.applied(c.s.ops.Keys.RevokeFolder(c.ctx, in.AccessKeyID, id, revoked)); err != nil {
+			return none, err
+		}
+	}
+	r, err := c.s.ops.Buckets.Deny(c.ctx, id, in.AccessKeyID, revoked)
+	info, err := changed(c, id, r, err)
+	if b, k := c.s.ops.View().Bucket(id), c.s.ops.View().Key(in.AccessKeyID); err == nil && b != nil && k != nil {
+		// Counting the bucket may have used up the timeout.
+		info.RemainingAccess, err = c.analyzer().Remaining(context.WithoutCancel(c.ctx), b, k, revoked)
+	}
+	return info, err
 }
 
 // parseAlias returns the bucket, the key (empty for a global alias) and the name. What is

@@ -79,7 +79,7 @@ func folderPolicy(v *control.View, f adminv2.KeyFolder) (json.RawMessage, error)
 }
 
 func parseKeyChange(v *control.View, k adminv2.KeyChange) (keys.KeyChange, error) {
-	c := keys.KeyChange{Name: k.Name, Expiration: k.Expiration, NeverExpires: k.NeverExpires}
+	c := keys.KeyChange{Name: k.Name, Disabled: k.Disabled, Expiration: k.Expiration, NeverExpires: k.NeverExpires}
 	allow, deny := k.Allow != nil && k.Allow.CreateBucket, k.Deny != nil && k.Deny.CreateBucket
 	if allow && deny {
 		return c, invalid("createBucket cannot be both allowed and denied")

@@ -209,7 +209,7 @@ func (s *Server) run(c *fiber.Ctx, o operation) error {
 
 // changesControl reports whether an operation writes to the control state.
 func (o *operation) changesControl() bool {
-	return o.Method == http.MethodPost && slices.Contains([]string{tagLayout, tagKey, tagBucket, tagAlias, tagRights}, o.Tag)
+	return o.audited && o.Method == http.MethodPost && slices.Contains([]string{tagLayout, tagKey, tagBucket, tagAlias, tagRights}, o.Tag)
 }
 
 // checkParameters refuses a request that says something twice, or not at all that it has to.

@@ -59,7 +59,7 @@ const (
 
 // operations is the API under /v2/.
 func operations() []operation {
-	return slices.Concat([]operation{
+	return offerAccess(slices.Concat([]operation{
 		read("GetClusterHealth", tagCluster, "How many nodes and partitions are within reach.", getClusterHealth),
 		read("GetClusterStatus", tagCluster, "The nodes of the cluster and their roles.", getClusterStatus),
 		read("GetClusterStatistics", tagCluster, "What the cluster holds and how much room is left.", getClusterStatistics),
@@ -122,7 +122,7 @@ func operations() []operation {
 		auditBody(write("AddBucketAlias", tagAlias, "Gives a bucket a name: a global one, or one that a key alone knows.", addBucketAlias)),
 		auditBody(write("RemoveBucketAlias", tagAlias, "Takes a name from a bucket.", removeBucketAlias)),
 		auditBody(write("AllowBucketKey", tagRights, "Gives a key the rights that are true; others stay.", allowBucketKey)),
-		auditBody(write("DenyBucketKey", tagRights, "Takes the rights that are true from a key; others stay.", denyBucketKey)),
+		auditBody(write("DenyBucketKey", tagRights, "Takes the rights that are true from a key; others stay.", denyBucketKey, withKeyPolicy)),
 
 		newest(read("ListAdminTokens", tagToken, "All admin tokens, those of the configuration included.", listAdminTokens)),
 		newest(read("GetAdminTokenInfo", tagToken, "One admin token.", getAdminTokenInfo, findByID, findByName)),
@@ -140,7 +140,7 @@ func operations() []operation {
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
 		unaudited(large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...))),
 		unaudited(write("ReferenceBlocks", tagBackup, "Keeps blocks for an object too, if all of them are there.", referenceBlocks)),
-	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations())
+	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations(), accessOperations()))
 }
 
 // Methods returns the HTTP method of each operation, by name.

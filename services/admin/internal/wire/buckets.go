@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/analyzer"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -18,7 +19,7 @@ func describeCORS(r setting.CORSRule) adminv2.CORSRule {
 func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 	info := adminv2.BucketInfo{
 		ID: adminv2.Bucket(b.ID), Created: b.Created, GlobalAliases: NonNil(v.GlobalAliases(b.ID)), Keys: []adminv2.BucketInfoKey{},
-		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings,
+		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings, Public: analyzer.Public(v, b),
 	}
 	if w := b.Website; w != nil {
 		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, RoutingRules: describeRouting(w.Rules)}

@@ -1,5 +1,6 @@
 // The audit log: changes to the cluster, and the S3 requests that gateways record.
 import { el, fill, get, table, dialog, attempt } from './lib.js';
+import { may } from './app.js';
 
 const hour = 36e5;
 const spans = [['Last hour', hour], ['Last 24 hours', 24 * hour], ['Last 7 days', 7 * 24 * hour], ['Last 30 days', 30 * 24 * hour], ['Last 365 days', 365 * 24 * hour]];
@@ -26,17 +27,30 @@ export default async function audit(place) {
         query.log === 'requests' ? 'No entries. Gateways record the requests of access keys only with HANGAR_AUDIT_REQUESTS.' : 'No entries.', 'stacked'));
   };
   const search = () => draw({ log: log.value, since: new Date(Date.now() - span.value).toISOString(), who: who.value.trim(), bucket: bucket.value.trim(), operation: operation.value.trim() }, '');
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Audit log')),
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Audit log'), may('ListDenials') && el('button', { class: 'end', onclick: denials }, 'Denied requests')),
     el('form', { class: 'card fields search', onsubmit: (e) => { e.preventDefault(); attempt(search); } },
       [['Log', log], ['Time', span], ['Key, token or address', who], ['Bucket', bucket], ['Operation', operation]].map(([title, field]) => el('label', {}, title, field)), el('button', { class: 'first' }, 'Search')), list);
   await search();
 }
 
+// denials shows why recent requests were denied. Gateways keep them even if requests are not audited.
+const denials = () => dialog('Denied requests', (close) => {
+  const [list, id] = [el('div', {}), el('input', { spellcheck: 'false' })];
+  const search = () => attempt(async () => {
+    const { entries, warnings = [] } = await get('ListDenials', { requestId: id.value });
+    fill(list, warnings.map((w) => el('p', { class: 'warn' }, w)), table([['Time'], ['Identity', 'name'], ['Operation'], ['Resource', 'name'], ['Reason', 'name']],
+      entries.reverse().map((e) => [...row(e).slice(0, 4), e.reason]), 'The running gateways have no such denial.', 'stacked'));
+  });
+  search();
+  return [el('form', { class: 'fields search', onsubmit: (e) => { e.preventDefault(); search(); } }, el('label', {}, 'Request id', id), el('button', { class: 'first' }, 'Search')),
+    list, el('div', { class: 'row' }, el('button', { onclick: () => close() }, 'Close'))];
+}, true);
+
 function row(e) {
   const objects = e.objects || [];
   const about = e.lost ? `${e.lost} entries were lost`
     : e.bucket ? e.bucket + (objects.length === 1 ? '/' + objects[0].key : objects.length ? `, ${objects.length} objects` : '') : [...new Set((e.changes || []).map((c) => c.record))].join(', ');
-  return [new Date(e.time).toLocaleString(), [e.name || e.key || e.token || 'anonymous', e.address && el('span', { class: 'dim' }, ' ' + e.address)],
+  return [new Date(e.time).toLocaleString(), [e.subject && e.subject + ' as ', e.name || e.key || e.token || 'anonymous', e.address && el('span', { class: 'dim' }, ' ' + e.address)],
     [e.operation, e.error && [' ', el('span', { class: 'tag bad' }, e.error)]], about, el('button', { class: 'plain', 'aria-label': 'Details of ' + e.operation, onclick: () => details(e) }, 'Details')];
 }
 

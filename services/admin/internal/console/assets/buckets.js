@@ -6,10 +6,11 @@ import { replication } from './replication.js';
 import encryptionPage, { bucketEncryption } from './encryption.js';
 import { notifications } from './events.js';
 import { browse, bucketPage, mayReadFiles } from './list.js';
-import { settings, documents, setting, open } from './settings.js';
-import { create as createKey, newKey, secret, label, rights } from './keys.js';
+import { settings, documents, setting } from './settings.js';
+import { create as createKey, newKey, secret, label } from './keys.js';
 import { rewind } from './rewind.js';
 import { shell } from './text.js';
+import { anonymousOf, checkAccess, grantLines, principalName, publicTag, showRemaining } from './access.js';
 
 export default async function buckets(place, parts, me) {
   if (parts[0] && (parts[1] === 'files' || me.kind === 'key')) {
@@ -40,9 +41,9 @@ async function mine(place, me) {
 
 // access says who may use a bucket, shortly.
 function access(info) {
-  const keys = [...info.keys.filter((k) => Object.values(k.permissions).some(Boolean)), ...info.policyKeys || []];
-  return [open(info.settings.policy) && el('span', { class: 'tag warn' }, 'public'), ' ', info.settings.website && el('span', { class: 'tag' }, 'website'), ' ',
-    keys.slice(0, 2).map((k, i) => [i > 0 && ', ', named(k.name || k.accessKeyId)]), keys.length > 2 && ` and ${count(keys.length - 2)} more`, keys.length === 0 && 'no key'];
+  const keys = (info.access || []).filter((p) => p.kind !== 'anonymous' && !p.inactive);
+  return [info.settings.website && el('span', { class: 'tag' }, 'website'), ' ',
+    keys.slice(0, 2).map((k, i) => [i > 0 && ', ', named(k.name)]), keys.length > 2 && ` and ${count(keys.length - 2)} more`, keys.length === 0 && 'no key'];
 }
 
 const reload = () => dispatchEvent(new Event('hashchange'));
@@ -66,7 +67,7 @@ async function listed(name, pageSize) {
   const told = may('ListBucketsInfo');
   const learn = async (some) => {
     const ids = some.map((b) => b.id).filter((id) => !infos.has(id));
-    if (told && ids.length) for (const i of await get('ListBucketsInfo', { ids: ids.join() })) infos.set(i.id, i);
+    if (told && ids.length) for (const i of await get('ListBucketsInfo', { ids: ids.join(), access: true })) infos.set(i.id, i);
   };
   const of = (words) => (b) => infos.has(b.id) ? words(infos.get(b.id)) : '…';
   const number = (pick) => (b) => infos.has(b.id) ? pick(infos.get(b.id)) : 0;
@@ -76,7 +77,7 @@ async function listed(name, pageSize) {
     const words = s.words(i.settings.maxBytes);
     return may('UpdateBucket') ? el('button', { class: 'plain', 'aria-label': `Quota of ${nameOf(i)}: ${words}`, onclick: () => edit(i, s, reload) }, words) : words;
   };
-  const columns = [{ title: 'Name', class: 'name', cell: (b) => el('a', { href: bucketPage(b.id) }, nameOf(b)), by: nameOf },
+  const columns = [{ title: 'Name', class: 'name', cell: (b) => [el('a', { href: bucketPage(b.id) }, nameOf(b)), b.public && [' ', publicTag(b)]], by: nameOf },
     ...told ? [{ title: 'Objects', class: 'number optional', cell: of((i) => count(i.objects)), by: number((i) => i.objects), learns: true },
       { title: 'Size', class: 'number', cell: of((i) => [bytes(total(i)), i.noncurrentBytes > 0 && el('div', { class: 'dim small' }, `${bytes(i.noncurrentBytes)} in old versions`)]), by: number(total), learns: true },
       { title: 'Quota', class: 'number optional', cell: of(quota) },
@@ -128,20 +129,26 @@ async function create() {
   location.hash = page;
 }
 
-// grants lists the keys with access to a bucket, and takes it away.
+// grants lists everyone with access to a bucket, and lets the user revoke the access of keys.
 function grants(b, id, again) {
-  const keys = [...b.keys, ...b.policyKeys || []];
-  const name = (k) => k.name || k.accessKeyId;
+  const keys = b.access || [];
   const revoke = async (k) => {
-    if (await confirm('Revoke access?', [[named(name(k)), ` loses access to ${nameOf(b)} (${rights(k.permissions)}). Clients that use this key are refused at once.`]], 'Revoke', true)
-      && await attempt(() => post('DenyBucketKey', { bucketId: id, accessKeyId: k.accessKeyId, permissions: everything }), ['Access for ', named(name(k)), ' revoked.'])) again();
+    if (!await confirm('Revoke access?', [[named(k.name), ` loses its permissions on ${nameOf(b)} at once.`], 'Access that policies or ACLs still give is shown afterwards.'], 'Revoke', true)) return;
+    const { remainingAccess } = await post('DenyBucketKey', { bucketId: id, accessKeyId: k.id, permissions: everything }, { folderPolicy: true });
+    if (remainingAccess) showRemaining(remainingAccess); else note(['Access for ', named(k.name), ' revoked.']);
+    await again();
   };
-  const columns = [{ title: 'Key', class: 'name', cell: (k) => may('GetKeyInfo') ? el('a', { href: link('keys', k.accessKeyId) }, name(k)) : name(k), by: name },
-    { title: 'Access', cell: (k) => rights(k.permissions) || k.prefixes && [rights(k.within || {}) || 'by policy', k.prefixes.some(Boolean) && [' in ', k.prefixes.join(', ')]] || 'none' },
-    { title: '', cell: (k) => may('DenyBucketKey') && rights(k.permissions) && el('button', { class: 'plain bad', 'aria-label': 'Revoke access of ' + name(k), onclick: () => revoke(k) }, 'Revoke') }];
-  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Access'), el('span', { class: 'end row' }, may('CreateKey') && may('AllowBucketKey') && el('button', { onclick: async () => { if (await createKey({ id, name: nameOf(b) })) again(); } }, 'New key'),
+  const check = async () => {
+    const all = may('ListKeys') ? await get('ListKeys') : [];
+    await checkAccess(id, all.map((k) => [k.id, label(k, all)]));
+  };
+  const columns = [{ title: 'Who', class: 'name', cell: (k) => !k.id ? named(principalName(k)) : may('GetKeyInfo') ? el('a', { href: link('keys', k.id) }, k.name) : k.name, by: (k) => k.id ? k.name : '' },
+    { title: 'Access', class: 'name', cell: grantLines },
+    { title: '', cell: (k) => may('DenyBucketKey') && k.id && el('button', { class: 'plain bad', 'aria-label': 'Revoke access of ' + k.name, onclick: () => attempt(() => revoke(k)) }, 'Revoke') }];
+  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Access'), el('span', { class: 'end row' }, may('CheckAccess') && el('button', { onclick: () => attempt(check) }, 'Check access'),
+    may('CreateKey') && may('AllowBucketKey') && el('button', { onclick: async () => { if (await createKey({ id, name: nameOf(b) })) again(); } }, 'New key'),
     may('AllowBucketKey') && may('ListKeys') && el('button', { onclick: () => attempt(() => grant(b, again)) }, 'Grant access'))),
-  keys.length ? browse('keys of ' + id, keys, { columns, first: 0, found: (k) => [k.name, k.accessKeyId], none: 'No key has such a name.' }) : el('p', { class: 'dim' }, 'No key has access yet.'));
+  keys.length ? browse('keys of ' + id, keys, { columns, first: 0, found: (k) => [k.name, k.id || ''], none: 'No key has such a name.' }) : el('p', { class: 'dim' }, 'No key has access yet.'));
 }
 
 async function grant(b, again) {
@@ -156,11 +163,11 @@ async function grant(b, again) {
 }
 
 async function one(place, id, me) {
-  const b = await get('GetBucketInfo', { id });
+  const b = await get('GetBucketInfo', { id, access: true });
   const again = () => one(place, id, me);
   const encryption = await bucketEncryption(b, nameOf(b), again);
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets')),
-    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
+    el('div', { class: 'head' }, el('h1', {}, nameOf(b)), publicTag(b), mayReadFiles() && el('a', { class: 'button first end', href: link('buckets', id, 'files') }, icon('folder'), 'Files'),
       may('RewindBucket') && b.settings.versioning === 'Enabled' && el('button', { onclick: () => rewind(id, nameOf(b), '', again) }, 'Rewind')),
     el('div', { class: 'grid' }, tile('Objects', count(b.objects)), tile('Size', bytes(b.bytes), b.settings.maxBytes && `of a quota of ${bytes(b.settings.maxBytes)}`), tile('Old versions', b.noncurrentVersions ? bytes(b.noncurrentBytes) : 'none', b.noncurrentVersions ? plural(b.noncurrentVersions, 'version') : ''),
       tile('Incomplete uploads', count(b.unfinishedUploads), b.unfinishedMultipartUploadBytes ? bytes(b.unfinishedMultipartUploadBytes) : '')),
@@ -168,7 +175,9 @@ async function one(place, id, me) {
 }
 
 async function save(b, title, chosen, again) {
-  await post('UpdateBucket', { settings: chosen }, { id: b.id });
+  const after = await post('UpdateBucket', { settings: chosen }, { id: b.id, access: true });
+  const [was, is] = [b, after].map((bucket) => anonymousOf(bucket)[0]?.grants.length || 0);
+  if (is > 0 && is < was) showRemaining(anonymousOf(after));
   note([`${title} of `, named(nameOf(b)), ' changed.']);
   again();
 }

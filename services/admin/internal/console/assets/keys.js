@@ -5,6 +5,7 @@ import { icon } from './chart.js';
 import { browse, bucketPage } from './list.js';
 import { policyFolder } from './settings.js';
 import { shell } from './text.js';
+import { grantLines, lastUsed } from './access.js';
 
 export default (place, parts) => parts[0] ? one(place, parts[0]) : list(place);
 
@@ -13,33 +14,30 @@ const nameOf = (k) => k.name || k.accessKeyId || k.id;
 // label tells keys apart that have the same name.
 export const label = (k, all) => !k.name ? k.id : all.some((o) => o.id !== k.id && o.name === k.name) ? `${k.name} (${k.id})` : k.name;
 
-const ends = (k) => k.expired ? el('span', { class: 'tag bad' }, 'expired') : k.expiration ? ago(k.expiration) : 'never';
-const bucketName = (b) => b.globalAliases[0] || b.localAliases[0] || b.id;
-
-// rights are what somebody may do with a bucket, as the command line has it.
-export const rights = (p) => [p.read && 'read', p.write && 'write', p.owner && 'owner'].filter(Boolean).join(', ');
-const access = (b) => rights(b.permissions) || rights(b.within || {}) || (b.prefixes ? 'by policy' : 'none');
-const parts = (b) => (b.prefixes || []).filter(Boolean).join(', ');
-const usable = (k) => [...k.buckets, ...k.policyBuckets || []];
+const expired = (k) => k.expiration && (k.disabled ? new Date(k.expiration) <= Date.now() : k.expired);
+const ends = (k) => expired(k) ? el('span', { class: 'tag bad' }, 'expired') : k.expiration ? ago(k.expiration) : 'never';
+const disabledTag = (k) => k.disabled && [' ', el('span', { class: 'tag bad' }, 'disabled')];
+const usable = (k) => k.access || [];
+const access = (b) => (b.principals[0].grants || []).map((g) => g.summary).join('; ') || 'none';
 
 async function list(place) {
-  const all = await get('ListKeys');
+  const all = await get('ListKeys', { access: true });
   const infos = new Map();
   const told = may('ListKeysInfo');
   const learn = async (some) => {
     const ids = some.map((k) => k.id).filter((id) => !infos.has(id));
-    if (told && ids.length) for (const i of await get('ListKeysInfo', { ids: ids.join() })) infos.set(i.accessKeyId, i);
+    if (told && ids.length) for (const i of await get('ListKeysInfo', { ids: ids.join(), access: true })) infos.set(i.accessKeyId, i);
   };
   const accessOf = (k) => {
     const i = infos.get(k.id);
     if (!i) return '…';
     const buckets = usable(i);
     const most = 3;
-    return [buckets.slice(0, most).map((b, n) => [n > 0 && '; ', named(bucketName(b) + (parts(b) ? '/' + parts(b) : '')), ` (${access(b)})`]), buckets.length > most && ` and ${buckets.length - most} more`,
-      i.permissions.createBucket && [buckets.length > 0 && '; ', 'creates buckets'], !buckets.length && !i.permissions.createBucket && (i.policy ? 'by policy' : 'none')];
+    return [buckets.slice(0, most).map((b, n) => [n > 0 && '; ', named(b.name), ` (${access(b)})`]), buckets.length > most && ` and ${buckets.length - most} more`,
+      i.permissions.createBucket && [buckets.length > 0 && '; ', 'creates buckets'], !buckets.length && !i.permissions.createBucket && 'none'];
   };
-  const columns = [{ title: 'Name', class: 'name', cell: (k) => el('a', { href: link('keys', k.id) }, nameOf(k)), by: nameOf }, ...told ? [{ title: 'Access', class: 'name', cell: accessOf }] : [],
-    { title: 'ID', class: 'optional', cell: (k) => k.id, by: (k) => k.id }, { title: 'Created', class: 'optional when', cell: (k) => ago(k.created), by: (k) => k.created || '' }, { title: 'Expires', class: 'optional when', cell: ends, by: (k) => k.expiration || '9' },
+  const columns = [{ title: 'Name', class: 'name', cell: (k) => [el('a', { href: link('keys', k.id) }, nameOf(k)), disabledTag(k)], by: nameOf }, ...told ? [{ title: 'Access', class: 'name', cell: accessOf }] : [],
+    { title: 'ID', class: 'optional', cell: (k) => k.id, by: (k) => k.id }, { title: 'Last used', class: 'optional when', cell: (k) => lastUsed(k.lastUse, k.lastUse?.time), by: (k) => k.lastUse?.time || '' }, { title: 'Expires', class: 'optional when', cell: ends, by: (k) => k.expiration || '9' },
     ...may('DeleteKey') ? [{ title: '', class: 'optional does', cell: (k) => el('button', { class: 'plain bad', 'aria-label': 'Delete ' + label(k, all), onclick: async () => { if (await remove(k.id, label(k, all))) attempt(() => list(place)); } }, 'Delete') }] : []];
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: newKey }, 'New key')),
     all.length === 0 ? el('div', { class: 'card empty' }, icon('keys'), el('p', {}, 'Applications and people use buckets with an access key. Give each its own key, so that you can revoke one at a time.'))
@@ -52,9 +50,15 @@ export const newKey = () => attempt(async () => {
   if (k && location.hash === page) go('keys', k.accessKeyId); // whoever went to another page stays there
 });
 
+// stillPublic names the buckets that need no key, for the confirmation of a revocation.
+async function stillPublic() {
+  const names = (may('ListBuckets') ? await get('ListBuckets') : []).filter((b) => b.public).map((b) => b.globalAliases[0] || b.id);
+  return names.length > 0 && `Public buckets stay accessible without a key: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ' and more' : ''}.`;
+}
+
 // remove deletes a key after asking, and says whether the key is gone.
 async function remove(id, name) {
-  return await confirm('Delete the key?', [['Clients that use ', named(name), ' are refused at once.'], 'Files that were stored with the key stay.'], 'Delete', true)
+  return await confirm('Delete the key?', [['Clients that use ', named(name), ' are refused at once.'], 'Files that were stored with the key stay.', await attempt(stillPublic)], 'Delete', true)
     && attempt(async () => { await post('DeleteKey', undefined, { id }); return true; }, ['Key ', named(name), ' deleted.']);
 }
 
@@ -98,7 +102,7 @@ export async function secret(k, bucket = 'BUCKET', within = '') {
 }
 
 async function one(place, id) {
-  const k = await get('GetKeyInfo', { id });
+  const k = await get('GetKeyInfo', { id, access: true });
   const again = () => one(place, id);
   const name = nameOf(k);
   const update = async (body) => { await post('UpdateKey', body, { id }); note(['Key ', named(body.name || name), ' changed.']); again(); };
@@ -112,16 +116,20 @@ async function one(place, id) {
   const renew = async () => {
     const renewed = await form('Rotate the secret', [['keep', 'The old secret', [[7 * 86400, 'stays valid for a week'], [86400, 'stays valid for a day'], [0, 'is revoked now, because it has leaked']],
       'Give clients the new secret before the old one ends. Service accounts of the key keep their own secrets.']], 'Rotate', (v) => post('RenewKey', { keepSeconds: Number(v.keep) }, { id }));
-    if (renewed) { await secret(renewed, usable(k)[0] && bucketName(usable(k)[0])); again(); }
+    if (renewed) { await secret(renewed, usable(k)[0]?.name); again(); }
+  };
+  const toggle = async () => {
+    if (k.disabled || await confirm('Disable the key?', [['Clients that use ', named(name), ' or its service accounts are refused until you enable it.'], await stillPublic()], 'Disable', true)) await update({ disabled: !k.disabled });
   };
   const end = async () => { if (await remove(id, name)) go('keys'); };
   const creates = k.permissions.createBucket;
-  const columns = [{ title: 'Bucket', class: 'name', cell: (b) => el('a', { href: bucketPage(b.id) }, bucketName(b)), by: bucketName }, { title: 'Folder', class: 'optional name', cell: (b) => parts(b) || 'all' }, { title: 'Access', cell: access }];
-  fill(place, el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name)),
-    el('section', { class: 'card' }, el('dl', { class: 'facts' }, el('dt', {}, 'ID'), el('dd', {}, k.accessKeyId, ' ', copy(k.accessKeyId)), el('dt', {}, 'Expires'), el('dd', {}, ends(k)), k.oldSecretExpiration && [el('dt', {}, 'Old secret'), el('dd', {}, 'ends ' + ago(k.oldSecretExpiration))],
-      el('dt', {}, 'May create buckets'), el('dd', {}, creates ? 'yes' : 'no'), el('dt', {}, 'Created'), el('dd', {}, ago(k.created))),
+  const columns = [{ title: 'Bucket', class: 'name', cell: (b) => el('a', { href: bucketPage(b.bucketId) }, b.name), by: (b) => b.name }, { title: 'Access', class: 'name', cell: (b) => b.principals.map(grantLines) }];
+  fill(place, el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name), disabledTag(k)),
+    el('section', { class: 'card' }, el('dl', { class: 'facts' }, el('dt', {}, 'ID'), el('dd', {}, k.accessKeyId, ' ', copy(k.accessKeyId)), el('dt', {}, 'Expires'), el('dd', {}, ends(k)), k.oldSecretExpiration && [el('dt', {}, 'Old secret'), el('dd', {}, `ends ${ago(k.oldSecretExpiration)}; last use: ${lastUsed(k.lastUse, k.lastUse?.oldSecret)}`)],
+      el('dt', {}, 'Last used'), el('dd', {}, lastUsed(k.lastUse, k.lastUse?.time)), k.serviceAccounts && [el('dt', {}, 'Service accounts'), el('dd', {}, k.serviceAccounts.join(', '))],
+      el('dt', {}, 'May create buckets'), el('dd', {}, creates ? 'yes' : k.createsByPolicy ? 'as far as its attached policies or its parent key allow' : 'no'), el('dt', {}, 'Created'), el('dd', {}, ago(k.created))),
     k.policy && el('details', {}, el('summary', {}, 'Policy'), el('pre', { tabindex: 0 }, JSON.stringify(k.policy, null, 2))),
-    el('div', { class: 'row' }, may('UpdateKey') && [el('button', { onclick: rename }, 'Rename'), el('button', { onclick: expire }, 'Set expiry'), el('button', { onclick: () => attempt(() => update(creates ? { deny: { createBucket: true } } : { allow: { createBucket: true } })) }, creates ? 'Forbid creating buckets' : 'Allow creating buckets')],
+    el('div', { class: 'row' }, may('UpdateKey') && [el('button', { onclick: rename }, 'Rename'), el('button', { onclick: expire }, 'Set expiry'), el('button', { onclick: () => attempt(toggle) }, k.disabled ? 'Enable' : 'Disable'), el('button', { onclick: () => attempt(() => update(creates ? { deny: { createBucket: true } } : { allow: { createBucket: true } })) }, creates ? 'Forbid creating buckets' : 'Allow creating buckets')],
       may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), k.oldSecretExpiration && may('EndOldSecret') && el('button', { onclick: endOldSecret }, 'Revoke the old secret'), may('DeleteKey') && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
-    el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.id, ...b.globalAliases, ...b.localAliases], none: 'No bucket has such a name.' }) : el('p', { class: 'dim' }, 'No bucket yet. Grant access in the settings of a bucket.')));
+    el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.bucketId, b.name], none: 'No bucket has such a name.' }) : el('p', { class: 'dim' }, k.expired ? 'None while the key is disabled or expired.' : 'No bucket yet. Grant access in the settings of a bucket.')));
 }

@@ -2,6 +2,7 @@
 // and changed, as the Admin API has it.
 import { bytes, count, plural, sized } from './lib.js';
 import { parseTags, tagLines } from './text.js';
+import { anonymousOf, grantLines, publicTag } from './access.js';
 
 const days = (n) => plural(n, 'day');
 const number = (t) => t === '' || t === undefined ? undefined : Number(t);
@@ -27,7 +28,7 @@ const folderField = (name, value, placeholder, read) => [name, 'Only this folder
 const everybody = 'AnybodyMayRead';
 const statements = (policy) => [policy?.document?.Statement || []].flat();
 // open finds the statement that the form writes. A statement that was edited elsewhere does not count.
-export const open = (policy) => statements(policy).find((s) => s.Sid === everybody && Object.entries(s).every(([name, value]) => publicRead(policy.bucket, folder(s))[name] === value));
+const open = (policy) => statements(policy).find((s) => s.Sid === everybody && Object.entries(s).every(([name, value]) => publicRead(policy.bucket, folder(s))[name] === value));
 const publicRead = (bucket, prefix) => ({ Sid: everybody, Effect: 'Allow', Principal: '*', Action: 's3:GetObject', Resource: `arn:aws:s3:::${bucket}/${prefix}*` });
 const folder = (statement) => [statement.Resource ?? ''].flat()[0].replace(/^[^/]*\//, '').replace(/\*$/, '');
 
@@ -38,6 +39,7 @@ function publicly(policy, bucket, how) {
   return all.length ? { bucket: name, document: { ...policy?.document ?? { Version: '2012-10-17' }, Statement: all } } : null;
 }
 
+const blocks = [['restrictPublicBuckets', 'Turn off public policies, ACLs and the website'], ['ignorePublicAcls', 'Ignore existing public ACLs'], ['blockPublicPolicy', 'Refuse new public policies'], ['blockPublicAcls', 'Refuse new public ACLs']];
 const lockModes = { GOVERNANCE: 'owners of the bucket can lift a lock', COMPLIANCE: 'nobody can lift a lock' };
 const lock = (v) => !v ? 'off' : !v.default ? 'on, without a default' : `${v.default.years ? plural(v.default.years, 'year') : days(v.default.days)}, ${v.default.mode.toLowerCase()}: ${lockModes[v.default.mode]}`;
 const bucketTags = (v) => tagLines(v).join(', ') || 'none';
@@ -74,10 +76,12 @@ export const settings = [
     fields: (v) => [['days', 'Days for which new versions cannot be deleted', { type: 'number', min: 1, value: lockDays(v) }, 'Empty: only objects for which a client requests retention are locked.'],
       ['mode', 'Mode', Object.entries(lockModes).map(([m, text]) => [m, `${m[0]}${m.slice(1).toLowerCase()}: ${text}`, v?.default?.mode === m])]],
     parse: (f, v) => f.days ? { default: { ...Number(f.days) === lockDays(v) ? v.default : { days: Number(f.days) }, mode: f.mode } } : {} },
-  { name: 'policy', title: 'Public access', words: (v) => open(v) ? `anyone can read ${folder(open(v)) || 'all files'}` : v ? 'by the bucket policy' : 'off',
-    warning: 'Anyone can read public files by their address, without a key. Names of files are not listed.', action: (v) => !open(v) && 'Make public',
+  { name: 'policy', title: 'Public access', words: (v, b) => b.public ? [publicTag(b), anonymousOf(b).map(grantLines)] : b.access ? 'off' : 'unknown',
+    warning: 'Anyone can read public files by their address, without a key. This form changes only its own statement in the bucket policy. To turn off all public access, use Block public access.', action: (v) => !open(v) && 'Make public',
     fields: (v) => [open(v) && ['on', 'Public', { type: 'checkbox', checked: true }], folderField('folder', open(v) ? folder(open(v)) : '', 'public/', policyFolder)],
     parse: (f, v, bucket) => publicly(v, bucket, f.on === false ? undefined : f.folder) },
+  { name: 'publicAccessBlock', title: 'Block public access', words: (v) => blocks.every(([name]) => v?.[name]) ? 'on' : blocks.some(([name]) => v?.[name]) ? 'partly' : 'not set',
+    fields: (v) => blocks.map(([name, title]) => [name, title, { type: 'checkbox', checked: Boolean(v?.[name]) }]), parse: (f, v) => v || Object.values(f).some(Boolean) ? f : null },
   { name: 'website', title: 'Website', words: (v) => !v ? 'off' : v.redirectAll ? 'redirects to ' + v.redirectAll.host : 'on, index ' + v.indexDocument, simple: (v) => !v || !v.redirectAll && !v.rules?.length, sure: (v) => v && 'Anyone can read the bucket then, on the port of websites (3902).',
     fields: (v) => [['on', 'Serve the bucket as a website', { type: 'checkbox', checked: true }], ['index', 'Index document', { value: v?.indexDocument || 'index.html', required: true }, 'The page of a folder.'], ['error', 'Error document', { value: v?.errorDocument || '', placeholder: '404.html' }, 'Shown where there is no page. Empty for a plain message.']],
     parse: (f) => f.on ? { indexDocument: f.index, ...(f.error && { errorDocument: f.error }) } : null },

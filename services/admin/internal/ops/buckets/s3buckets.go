@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -29,7 +30,7 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	if err != nil {
 		return object.BucketID{}, err
 	}
-	if !k.AllowCreateBucket && !k.Confirms([]string{name}, "s3:CreateBucket") || k.Expired(s.Now()) {
+	if !access.MayCreateBucket(k, name) || k.Expired(s.Now()) {
 		return object.BucketID{}, fault.New(fault.Denied, "key %s may not create buckets", keyID)
 	}
 	if err := s.localNameFree(ctx, LocalAlias{KeyID: keyID, Name: name}); err != nil {

@@ -3,9 +3,31 @@ package keys
 import (
 	"context"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
+
+// RevokeFolder removes permissions from the policy of a key, if that policy was generated for a
+// folder of the bucket. Any other policy stays unchanged.
+func (o *Ops) RevokeFolder(ctx context.Context, keyID string, bucket object.BucketID, revoked catalog.Permission) (ops.Receipt, error) {
+	_, rev, err := o.Store.UpdateKey(ctx, keyID, func(k *catalog.Key) (err error) {
+		if k.Policy == nil || k.Parent != "" || k.Governed() { // without its policy, a service account would have more access
+			return catalog.ErrUnchanged
+		}
+		f, generated := k.Policy.Folder()
+		if b := o.View().Resolve(k, f.Bucket); !generated || b == nil || b.ID != bucket {
+			return catalog.ErrUnchanged
+		}
+		k.Policy = nil
+		if f.Read, f.Write = f.Read && !revoked.Read, f.Write && !revoked.Write; f.Read || f.Write {
+			k.Policy, err = policy.ForKey(f.Policy())
+		}
+		return err
+	})
+	return o.Done(ctx, rev, err)
+}
 
 // BindFolders rewrites the policies of folder keys, which are access keys limited to one prefix, to
 // refer to their bucket by id. Earlier versions of Hangar wrote the bucket's name into the policy,

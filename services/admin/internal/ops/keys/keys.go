@@ -4,6 +4,7 @@ package keys
 import (
 	"context"
 	"errors"
+	"reflect"
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
@@ -20,6 +21,7 @@ type Ops struct{ *ops.Cluster }
 type KeyChange struct {
 	Name              *string
 	AllowCreateBucket *bool
+	Disabled          *bool
 	Expiration        *time.Time
 	// NeverExpires takes the expiration away.
 	NeverExpires bool
@@ -40,6 +42,14 @@ func (c KeyChange) apply(k *catalog.Key, now time.Time) error {
 	}
 	if c.Expiration != nil || c.NeverExpires {
 		k.SetExpiration(c.Expiration, now)
+	}
+	if c.Disabled != nil {
+		if *c.Disabled && k.IsOwner() {
+			return fault.New(fault.Invalid, "the root user cannot be disabled, because each start restores it from the configuration: change its password instead")
+		}
+		if k.Disable(*c.Disabled, now); reflect.DeepEqual(k.Account, &catalog.Account{}) {
+			k.Account = nil
+		}
 	}
 	if c.Policy != nil {
 		k.Policy = *c.Policy

@@ -120,6 +120,9 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 	if id := cmp.Or(e.Key, e.Token); id != "" && id != who {
 		who += " (" + id + ")"
 	}
+	if e.Subject != "" {
+		who = "user " + e.Subject + " as " + who
+	}
 	line, objects := []any{at, "  ", who, " from ", cmp.Or(e.Address, "?"), " by ", e.Via, "  ", terminal.Strong(e.Operation)}, e.Objects
 	if what := cmp.Or(e.Bucket, e.BucketID); len(objects) == 1 && objects[0].Error == "" {
 		line, objects = append(line, " ", what, "/", objectText(objects[0])), nil
@@ -132,7 +135,9 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 	if e.Error != "" {
 		line = append(line, "  ", terminal.Bad(e.Error))
 	}
-	p.Line(line...)
+	if p.Line(line...); e.Reason != "" {
+		p.Line("    request ", e.ID, ": ", e.Reason)
+	}
 	for _, o := range objects {
 		if o.Error != "" {
 			p.Line("    ", objectText(o), "  ", terminal.Bad(o.Error))

@@ -100,6 +100,7 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(c, s), devCommand(c, s), natsCommand(c, s), initCommand(c))
 	root.AddCommand(bucketcmd.Commands(c)...)
 	root.AddCommand(keycmd.Commands(c)...)
+	root.AddCommand(accessCommand(c))
 	root.AddCommand(applyCommand(c), exportCommand(c), items.Command(c, "use"))
 	root.AddCommand(clustercmd.Commands(c)...)
 	root.AddCommand(eventsCommand(c), auditCommand(c), usageCommand(c), plancmd.Command(c), consoleCommand(c), inviteCommand(c), controlCommand(c, s))

@@ -37,7 +37,7 @@ func bucketCreate(c *command.CLI) *cobra.Command {
 		Use: "create NAME", Short: "Create a bucket", Args: cobra.ExactArgs(1),
 		Example: "  hangar bucket create photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return command.ShowPost(c, cmd, "CreateBucket", nil, adminv2.NewBucket{GlobalAlias: &args[0]}, printBucket)
+			return command.ShowPost(c, cmd, "CreateBucket", command.WithAccess(), adminv2.NewBucket{GlobalAlias: &args[0]}, printBucket)
 		},
 	}
 }
@@ -52,13 +52,13 @@ func bucketList(c *command.CLI) *cobra.Command {
 				return bucketSizes(c, cmd)
 			}
 			return command.ShowGet(c, cmd, "ListBuckets", nil, func(p *terminal.Page, list []adminv2.BucketItem) {
-				t := terminal.NewTable("ID", "CREATED", "NAMES")
+				t := terminal.NewTable("ID", "CREATED", "NAMES", "PUBLIC")
 				for _, b := range list {
 					names := b.GlobalAliases
 					for _, l := range b.LocalAliases {
 						names = append(names, l.Alias+" (of "+l.AccessKeyID+")")
 					}
-					t.Row(command.FullID(b.ID), p.Since(b.Created), strings.Join(names, ", "))
+					t.Row(command.FullID(b.ID), p.Since(b.Created), strings.Join(names, ", "), command.PublicMark(b.Public))
 				}
 				p.List(t, noBuckets)
 			})
@@ -72,7 +72,7 @@ const noBuckets = "No buckets yet. Make one with: hangar bucket create NAME"
 
 // bucketSizes lists all buckets with what they hold, the largest first.
 func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
-	return command.ShowGet(c, cmd, "ListBucketsInfo", nil, func(p *terminal.Page, list []adminv2.BucketInfo) {
+	return command.ShowGet(c, cmd, "ListBucketsInfo", command.WithAccess(), func(p *terminal.Page, list []adminv2.BucketInfo) {
 		slices.SortStableFunc(list, func(a, b adminv2.BucketInfo) int { return cmp.Compare(b.TotalBytes(), a.TotalBytes()) })
 		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "TOTAL", "ACCESS")
 		for _, b := range list {
@@ -80,8 +80,13 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 			if len(b.GlobalAliases) > 0 {
 				name = b.GlobalAliases[0]
 			}
-			for _, k := range append(b.Keys, b.PolicyKeys...) {
-				keys = append(keys, cmp.Or(k.Name, k.AccessKeyID))
+			for _, who := range principalsOf(b) {
+				if who.Kind == adminv2.PrincipalAnonymous && b.Public != nil {
+					who.Name += " (" + b.Public.Label + ")"
+				}
+				if who.Inactive == "" {
+					keys = append(keys, who.Name)
+				}
 			}
 			t.Row(name, terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Bytes(b.NoncurrentBytes), terminal.Bytes(b.TotalBytes()), strings.Join(keys, ", "))
 		}
@@ -95,11 +100,11 @@ func bucketShow(c *command.CLI) *cobra.Command {
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar bucket info photos\n  hangar bucket info 5f3c",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, _, err := c.FindBucket(cmd, args[0])
+			_, b, err := c.FindBucket(cmd, args[0])
 			if err != nil {
 				return err
 			}
-			return command.Show(c, cmd, a, printBucket)
+			return command.ShowGet(c, cmd, "GetBucketInfo", command.WithAccess("id", string(b.ID)), printBucket)
 		},
 	}
 }
@@ -134,6 +139,16 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 		site = "on"
 	}
 	t.Row("Website", site)
+	if b.Public != nil {
+		t.Row("Anonymous access", command.PublicMark(b.Public))
+	} else if b.Access != nil {
+		t.Row("Anonymous access", "none")
+	}
+	for _, k := range b.Keys {
+		for _, alias := range k.BucketLocalAliases {
+			t.Row("Local alias", alias+" (of "+k.AccessKeyID+")")
+		}
+	}
 	for _, r := range b.CORSRules {
 		t.Row("CORS", strings.Join(r.AllowedMethod, ", ")+" from "+strings.Join(r.AllowedOrigin, ", "))
 	}
@@ -142,17 +157,13 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	}
 	printSettings(t, &b.Settings)
 	p.Table(t)
-	if len(b.Keys)+len(b.PolicyKeys) == 0 {
+	if len(principalsOf(b)) == 0 {
 		p.Line()
 		p.Line("No key has access yet. Grant it with: hangar bucket allow ", append(b.GlobalAliases, command.FullID(b.ID))[0], " KEY --read --write")
 		return
 	}
 	p.Line()
-	keys := terminal.NewTable("KEY", "NAME", "ACCESS", "CALLS IT")
-	for _, k := range append(b.Keys, b.PolicyKeys...) {
-		keys.Row(k.AccessKeyID, k.Name, command.AccessText(k.Permissions, k.Prefixes, k.Within), strings.Join(k.BucketLocalAliases, ", "))
-	}
-	p.Table(keys)
+	p.Table(command.AccessTable(principalsOf(b)))
 }
 
 // ofQuota says how much of a quota is used, in the units of format; nothing without a quota.
@@ -192,7 +203,7 @@ func bucketDelete(c *command.CLI) *cobra.Command {
 func rights(cmd *cobra.Command, p *adminv2.BucketPermChange) {
 	cmd.Flags().BoolVar(&p.Read, "read", false, "read objects and list them")
 	cmd.Flags().BoolVar(&p.Write, "write", false, "write and delete objects")
-	cmd.Flags().BoolVar(&p.Owner, "owner", false, "delete the bucket and change its settings")
+	cmd.Flags().BoolVar(&p.Owner, "owner", false, "delete the bucket, change its settings and bypass governance locks")
 	cmd.MarkFlagsOneRequired("read", "write", "owner")
 }
 
@@ -212,7 +223,7 @@ func bucketPermission(c *command.CLI, use, alias, op, short string) *cobra.Comma
 			if err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, op, nil, adminv2.PermissionChange{BucketID: string(b.ID), AccessKeyID: key, Permissions: &p}, printBucket)
+			return changePermission(c, cmd, op, adminv2.PermissionChange{BucketID: string(b.ID), AccessKeyID: key, Permissions: &p})
 		},
 	}
 	rights(cmd, &p)
@@ -239,7 +250,7 @@ func bucketAlias(c *command.CLI, use, op, short string) *cobra.Command {
 				}
 				in = adminv2.AliasChange{BucketID: string(b.ID), AccessKeyID: &key, LocalAlias: &args[1]}
 			}
-			return command.ShowPost(c, cmd, op, nil, in, printBucket)
+			return command.ShowPost(c, cmd, op, command.WithAccess(), in, printBucket)
 		},
 	}
 	cmd.Flags().StringVar(&local, "local", "", "only for this key (a local alias)")
@@ -253,5 +264,5 @@ func updateBucket(c *command.CLI, cmd *cobra.Command, word string, in adminv2.Bu
 	if err != nil {
 		return err
 	}
-	return command.ShowPost(c, cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, in, printBucket)
+	return command.ShowPost(c, cmd, "UpdateBucket", command.WithAccess("id", string(b.ID)), in, printBucket)
 }

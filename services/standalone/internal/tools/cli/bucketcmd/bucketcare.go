@@ -85,7 +85,7 @@ stays unchanged.`,
 					return command.UsageError(err)
 				}
 			}
-			return command.ShowPost(c, cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, adminv2.BucketUpdate{Quotas: &q}, printBucket)
+			return command.ShowPost(c, cmd, "UpdateBucket", command.WithAccess("id", string(b.ID)), adminv2.BucketUpdate{Quotas: &q}, printBucket)
 		},
 	}
 	cmd.Flags().StringVar(&size, "max-size", "", "total size of all objects, such as 10GiB, or none")

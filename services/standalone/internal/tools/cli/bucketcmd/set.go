@@ -174,9 +174,12 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 			}
 			update[name] = text
 		}
+		if err := confirmCompliance(c, cmd, update["objectLock"]); err != nil {
+			return err
+		}
 		return updateBucket(c, cmd, args[0], adminv2.BucketUpdate{Settings: update})
 	}
-	return cmd
+	return c.Dangerous(cmd)
 }
 
 // addHistory adds versioning and the lifecycle rule of --history to the settings that will change.

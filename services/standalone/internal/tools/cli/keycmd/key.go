@@ -3,7 +3,6 @@ package keycmd
 import (
 	"fmt"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +19,7 @@ func keyCommand(c *command.CLI) *cobra.Command {
 		Example: "  hangar key create phone --expires-in 1y\n  hangar key info phone --show-secret",
 	}
 	cmd.AddCommand(keyCreate(c), keyImport(c), keyList(c), keyShow(c), keyEnv(c), keyRename(c), keySet(c), keyRenew(c), keyPolicy(c),
+		keySwitch(c, "disable", "Refuse all requests of a key until it is enabled", true), keySwitch(c, "enable", "Enable a disabled key", false),
 		keyPermission(c, "allow", "Grant a key a global permission"),
 		keyPermission(c, "deny", "Revoke a global permission of a key"), keyDelete(c))
 	return cmd
@@ -44,7 +44,7 @@ func keyCreate(c *command.CLI) *cobra.Command {
 			if err := f.addPolicy(c, cmd, &in); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "CreateKey", nil, in, printKey)
+			return command.ShowPost(c, cmd, "CreateKey", command.WithAccess(), in, printKey)
 		},
 	}
 	cmd.Flags().BoolVar(&buckets, "create-bucket", false, "let the key create buckets")
@@ -60,7 +60,7 @@ func keyImport(c *command.CLI) *cobra.Command {
 		Example: "  hangar key import GK0123456789abcdef01234567 \"$SECRET\" --name phone",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := adminv2.KeyImport{AccessKeyID: args[0], SecretAccessKey: args[1], Name: &name}
-			return command.ShowPost(c, cmd, "ImportKey", nil, in, printKey)
+			return command.ShowPost(c, cmd, "ImportKey", command.WithAccess(), in, printKey)
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "imported", "name of the key")
@@ -72,10 +72,10 @@ func keyList(c *command.CLI) *cobra.Command {
 		Use: "list", Short: "List all keys", Args: cobra.NoArgs,
 		Example: "  hangar key list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "ListKeys", nil, func(p *terminal.Page, list []adminv2.KeyItem) {
-				t := terminal.NewTable("ID", "NAME", "CREATED", "STATE")
+			return command.ShowGet(c, cmd, "ListKeys", command.WithAccess(), func(p *terminal.Page, list []adminv2.KeyItem) {
+				t := terminal.NewTable("ID", "NAME", "CREATED", "STATE", "LAST USED")
 				for _, k := range list {
-					t.Row(k.ID, k.Name, p.Since(k.Created), keyState(p, k.Expiration, k.Expired, k.Disabled))
+					t.Row(k.ID, k.Name, p.Since(k.Created), keyState(p, k.Expiration, k.Expired, k.Disabled), lastUsed(p, k.LastUse, ofKey))
 				}
 				p.List(t, "No keys yet. Make one with: hangar key create NAME")
 			})
@@ -94,7 +94,7 @@ func keyShow(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q := url.Values{"id": {id}}
+			q := command.WithAccess("id", id)
 			if secret {
 				q.Set("showSecretKey", "true")
 			}
@@ -111,7 +111,7 @@ func updateKey(c *command.CLI, cmd *cobra.Command, word string, in adminv2.KeyCh
 	if err != nil {
 		return err
 	}
-	return command.ShowPost(c, cmd, "UpdateKey", url.Values{"id": {id}}, in, printKey)
+	return command.ShowPost(c, cmd, "UpdateKey", command.WithAccess("id", id), in, printKey)
 }
 
 func keyRename(c *command.CLI) *cobra.Command {
@@ -183,7 +183,10 @@ func keyDelete(c *command.CLI) *cobra.Command {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the key %s, so that clients using it are refused?", args[0])); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "DeleteKey", url.Values{"id": {id}}, nil, command.Message("The key "+args[0]+" is deleted"))
+			if err := command.ShowPost(c, cmd, "DeleteKey", url.Values{"id": {id}}, nil, command.Message("The key "+args[0]+" is deleted")); err != nil {
+				return err
+			}
+			return warnOfPublicBuckets(c, cmd)
 		},
 	})
 }
@@ -200,28 +203,22 @@ func printKey(p *terminal.Page, k adminv2.KeyInfo) {
 	}
 	t.Row("Created", p.Since(k.Created))
 	t.Row("State", keyState(p, k.Expiration, k.Expired, k.Disabled))
+	addUseRows(p, t, k)
 	if k.Parent != "" {
 		t.Row("Acts as", k.Parent)
 	}
 	may := "no"
 	if k.Permissions.CreateBucket {
 		may = "yes"
+	} else if k.CreatesByPolicy {
+		may = "as far as its attached policies or its parent key allow"
 	}
 	t.Row("May create buckets", may)
 	if len(k.Policy) > 0 {
-		t.Row("Policy", "hangar key policy "+nameOf(k))
+		t.Row("Policy", "hangar key policy "+keyArgument(k))
 	}
 	p.Table(t)
-	usable := append(k.Buckets, k.PolicyBuckets...)
-	if len(usable) == 0 {
-		return
-	}
-	p.Line()
-	buckets := terminal.NewTable("BUCKET", "NAMES", "CALLS IT", "ACCESS")
-	for _, b := range usable {
-		buckets.Row(command.ShortID(b.ID), strings.Join(b.GlobalAliases, ", "), strings.Join(b.LocalAliases, ", "), command.AccessText(b.Permissions, b.Prefixes, b.Within))
-	}
-	p.Table(buckets)
+	printBuckets(p, k)
 }
 
 // keyState says whether a key is disabled, and otherwise when it expires.

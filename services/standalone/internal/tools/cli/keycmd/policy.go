@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
@@ -74,7 +75,7 @@ func (f *prefixGrant) offerSlash(cmd *cobra.Command) error {
 	}
 	others := fmt.Sprintf("The prefix %s also matches keys such as %[1]s-secret/.", f.prefix)
 	if !terminal.Is(cmd.InOrStdin()) {
-		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s For the folder alone say --prefix %s/\n", terminal.Clean(others), terminal.Clean(f.prefix))
+		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s For the folder alone say --prefix %s\n", terminal.Clean(others), terminal.Clean(shell.Quote(f.prefix+"/")))
 		return err
 	}
 	err := terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), others+" Open the folder "+f.prefix+"/ alone?")
@@ -110,7 +111,7 @@ statements override them.`,
 					return err
 				}
 			}
-			return command.ShowPost(c, cmd, "UpdateKey", url.Values{"id": {id}}, adminv2.KeyChange{Policy: doc}, printKey)
+			return command.ShowPost(c, cmd, "UpdateKey", command.WithAccess("id", id), adminv2.KeyChange{Policy: doc}, printKey)
 		},
 	}
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the policy")
@@ -120,7 +121,7 @@ statements override them.`,
 func showPolicy(c *command.CLI, cmd *cobra.Command, id string) error {
 	return command.ShowGet(c, cmd, "GetKeyInfo", url.Values{"id": {id}}, func(p *terminal.Page, k adminv2.KeyInfo) {
 		if len(k.Policy) == 0 {
-			p.Line("The key has no policy. For its bucket permissions, see hangar key info ", nameOf(k))
+			p.Line("The key has no policy. For its bucket permissions, see hangar key info ", keyArgument(k))
 			return
 		}
 		indented, err := json.MarshalIndent(k.Policy, "", "  ")
@@ -131,8 +132,16 @@ func showPolicy(c *command.CLI, cmd *cobra.Command, id string) error {
 	})
 }
 
-func nameOf(k adminv2.KeyInfo) string {
-	return cmp.Or(k.Name, k.AccessKeyID)
+// keyArgument returns a key as the last argument of a printed command.
+func keyArgument(k adminv2.KeyInfo) string {
+	name := cmp.Or(k.Name, k.AccessKeyID)
+	if k.Parent != "" { // users name their own service accounts, possibly after another key
+		name = k.AccessKeyID
+	}
+	if strings.HasPrefix(name, "-") {
+		return "-- " + shell.Quote(name)
+	}
+	return shell.Quote(name)
 }
 
 // readJSON reads a JSON document from a file, or from standard input for "-".

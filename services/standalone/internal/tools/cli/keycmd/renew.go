@@ -1,7 +1,6 @@
 package keycmd
 
 import (
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,7 +35,7 @@ once with --keep 0.`,
 			if finish {
 				op, in = "EndOldSecret", nil
 			}
-			return command.ShowPost(c, cmd, op, url.Values{"id": {id}}, in, printKey)
+			return command.ShowPost(c, cmd, op, command.WithAccess("id", id), in, printKey)
 		},
 	}
 	cmd.Flags().StringVar(&keep, "keep", "7d", "how long the old secret stays valid, such as 12h or 30d; 0 revokes it at once")

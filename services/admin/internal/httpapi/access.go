@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"hangar.example/hangar.git/services/admin/internal/analyzer"
+	"hangar.example/hangar.git/services/admin/internal/openapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+)
+
+var (
+	withAccess    = openapi.Parameter{Name: "access", Type: "boolean", Summary: "Adds the effective access, and to a GET the last use of keys; true only. An extension."}
+	withKeyPolicy = openapi.Parameter{Name: "folderPolicy", Type: "boolean", Summary: "Also revokes from a key policy that was generated for a folder of this bucket; true only. An extension."}
+)
+
+func accessOperations() []operation {
+	return []operation{
+		unaudited(newest(write("CheckAccess", tagRights, "Decides a hypothetical request, and names the deciding rules. An extension.", checkAccess))),
+		newest(read("ListBucketAccess", tagRights, "Everyone who can read, list, write or administer a bucket. An extension.", listBucketAccess,
+			openapi.Parameter{Name: "bucket", Required: true, Summary: "A global alias, the id, or a prefix of the id."})),
+		read("ListDenials", tagRights, "The latest denied requests, with their reasons. An extension.", listDenials,
+			openapi.Parameter{Name: "requestId", Summary: "Only the request with this x-amz-request-id."}),
+	}
+}
+
+func (c call) analyzer() *analyzer.Analyzer {
+	return analyzer.New(c.s.ops.View(), c.s.ops.Now(), c.s.ops.IAM.NamedPolicies)
+}
+
+func checkAccess(c call, in adminv2.AccessCheck) (adminv2.AccessDecision, error) {
+	return c.analyzer().Check(c.ctx, c.s.ops.Reports.Rows, in)
+}
+
+func listBucketAccess(c call) (none adminv2.BucketAccess, _ error) {
+	b, err := findBucket(c.s.ops.View(), c.Query("bucket"))
+	if err != nil {
+		return none, err
+	}
+	if b == nil {
+		return none, catalog.NoSuchBucket(c.Query("bucket"))
+	}
+	a := c.analyzer()
+	return a.Bucket(c.ctx, b, slices.Concat(a.Keys(), a.Tokens())...)
+}
+
+func listDenials(c call) (adminv2.Denials, error) {
+	return c.s.ops.Reports.Denials(c.ctx, strings.TrimSpace(c.Query("requestId"))), nil
+}
+
+// offerAccess adds the parameter withAccess to the operations that return buckets or keys. The
+// analysis is optional because it reads all keys or all buckets.
+func offerAccess(all []operation) []operation {
+	for i := range all {
+		extend(&all[i], addBucketAccess)
+		extend(&all[i], addKeyAccess)
+		extend(&all[i], addLastUse)
+	}
+	return all
+}
+
+// extend makes an operation that returns T or []T pass its response to the callback on request.
+func extend[T any](o *operation, add func(call, []T) error) {
+	if o.Out != typeOf[T]() && o.Out != typeOf[[]T]() {
+		return
+	}
+	serve := o.serve
+	o.Parameters = append(slices.Clip(o.Parameters), withAccess)
+	o.serve = func(c call) (any, error) {
+		answer, err := serve(c)
+		if err != nil || c.Query(withAccess.Name) != "true" {
+			return answer, err
+		}
+		if list, ok := answer.([]T); ok {
+			return list, add(c, list)
+		}
+		one := []T{answer.(T)}
+		if err = add(c, one); err != nil && c.Method() != http.MethodGet { // the change was made, and the response may hold a new secret
+			c.s.log.WarnContext(c.ctx, "analyzing access after a change", "error", err)
+			return answer, nil
+		}
+		return one[0], err
+	}
+}
+
+func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
+	a := c.analyzer()
+	for i := range infos {
+		if b := c.s.ops.View().Resolve(nil, string(infos[i].ID)); b != nil {
+			found, err := a.Bucket(c.ctx, b, a.Keys()...)
+			if err != nil {
+				return err
+			}
+			infos[i].Access = found.Principals
+		}
+	}
+	return nil
+}
+
+func addKeyAccess(c call, infos []adminv2.KeyInfo) (err error) {
+	v, a := c.s.ops.View(), c.analyzer()
+	buckets, lastUse := v.Buckets(), func(*catalog.Key) *adminv2.KeyUse { return nil }
+	if c.Method() == http.MethodGet { // a revocation does not wait for nodes that are down
+		lastUse = c.s.ops.Reports.KeyUse(c.ctx)
+	}
+	for i := 0; i < len(infos) && err == nil; i++ {
+		if k := v.Key(infos[i].AccessKeyID); k != nil {
+			infos[i].LastUse, infos[i].ServiceAccounts = lastUse(k), v.Children(k.ID)
+			infos[i].CreatesByPolicy = k.Governed() && k.Policy != nil || k.Parent != ""
+			infos[i].Access, err = a.BucketsOf(c.ctx, k, buckets)
+		}
+	}
+	return err
+}
+
+func addLastUse(c call, items []adminv2.KeyItem) error {
+	lastUse := c.s.ops.Reports.KeyUse(c.ctx)
+	for i := range items {
+		items[i].LastUse = lastUse(c.s.ops.View().Key(items[i].ID))
+	}
+	return nil
+}
