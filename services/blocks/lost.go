@@ -44,11 +44,13 @@ func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.Lo
 			}
 		}
 	}
-	if page.Next = next; len(owners) == 0 {
-		return page, nil
+	judged := make([]blockapi.Judged, len(owners))
+	if verifier := o.service.deps.Verifier; verifier != nil && len(owners) > 0 {
+		judged = verifier.VerifyMany(ctx, owners)
 	}
-	for i, judged := range o.service.deps.Verifier.VerifyMany(ctx, owners) {
-		if owner := owners[i]; judged.Verdict != blockapi.Dead { // without a verdict it may be needed
+	page.Next = next
+	for i, owner := range owners {
+		if judged[i].Verdict != blockapi.Dead { // without a verdict it may be needed
 			page.References = append(page.References, nodeapi.LostReference{Bucket: owner.Bucket, Key: owner.Key, Content: owner.Version, Block: blockOf[owner]})
 		}
 	}

@@ -91,6 +91,7 @@ func operations() []operation {
 		unaudited(write("GetWorkerVariable", tagWorker, "Settings of background work.", getWorkerVariable, nodeParam)),
 		auditBody(write("SetWorkerVariable", tagWorker, "Changes a setting of background work, durably.", setWorkerVariable, nodeParam)),
 
+		slow(read("ListLostObjects", tagBlock, "Object versions with a block that no replica can read. A page may be empty although others follow, and a version may appear on several pages.", listLostObjects, afterKey)),
 		read("ListBlockErrors", tagBlock, "Blocks that could not be brought to where they belong.", listBlockErrors, nodeParam),
 		unaudited(write("GetBlockInfo", tagBlock, "Who refers to a block.", getBlockInfo, nodeParam)),
 		auditBody(write("RetryBlockResync", tagBlock, "Tries failed blocks again now.", retryBlockResync, nodeParam)),

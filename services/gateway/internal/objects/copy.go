@@ -198,12 +198,21 @@ func (s *Service) readThrough(ctx context.Context, at Location, f *found, w io.W
 	return contentGone(err)
 }
 
+// checkNotLost fails if an object's content is known to be lost. It reads the content only if too
+// few replicas have a block. Unreachable block nodes are no evidence of a loss.
+func (s *Service) checkNotLost(ctx context.Context, at Location, f *found) error {
+	own := sharing{s: s, from: at, to: at, version: f.head.Version, inPlace: true}
+	if err := own.body(ctx, &f.body); fault.Is(err, fault.NotFound) || fault.Is(err, fault.Corrupt) {
+		return s.readThrough(ctx, at, f, io.Discard)
+	}
+	return nil
+}
+
 // rewrite copies an object onto itself: content and version stay, so nothing
 // but its row is written, if it is still the row that was read.
 func (s *Service) rewrite(ctx context.Context, in CopyInput, f found) (Info, error) {
-	own := sharing{s: s, from: in.Source, to: in.Source, version: f.head.Version, inPlace: true}
-	if err := own.body(ctx, &f.body); err != nil {
-		return Info{}, contentGone(err)
+	if err := s.checkNotLost(ctx, in.Source, &f); err != nil {
+		return Info{}, err
 	}
 	f.head.Modified = s.now()
 	head, body, err := s.encodeRow(in.Target, f.cipher, f.head, f.body)

@@ -1,11 +1,12 @@
 // The list of object versions that no replica can read.
-import { el, get, table, bytes, count } from './lib.js';
+import { el, fill, get, table, bytes, count } from './lib.js';
+import { may } from './app.js';
 
 const maxRows = 200;
 const maxPages = 200;
 
 // lostObjects returns a card with the lost versions, or null if none is found.
-export async function lostObjects() {
+async function lostObjects() {
   const found = new Map();
   const errors = [];
   let after = '';
@@ -24,4 +25,22 @@ export async function lostObjects() {
     table([['Bucket', 'name'], ['Key', 'name'], ['Version', 'name'], ['Size', 'number']], rows),
     Boolean(after) && el('p', { class: 'warn' }, `These are the first ${count(found.size)}. `, el('code', {}, 'hangar object lost'), ' lists all.'),
     errors.map((e) => el('p', { class: 'warn' }, 'The list may be incomplete: ' + e)));
+}
+
+// lostPanel returns a place for the card, and a function that keeps it in step with the cluster's health.
+export function lostPanel() {
+  const place = el('div', {});
+  let shown = '';
+  const follow = async (health) => {
+    const loss = (health.problems || []).filter((p) => p.name === 'lost-data').map((p) => p.message).join();
+    if (loss === shown || !may('ListLostObjects')) return;
+    shown = loss;
+    try {
+      fill(place, loss ? await lostObjects() : null);
+    } catch (e) {
+      shown = null; // try again at the next call
+      fill(place, el('p', { class: 'bad' }, 'The lost objects cannot be listed: ' + e.message));
+    }
+  };
+  return { place, follow };
 }
