@@ -102,8 +102,8 @@ func New(o Options) *Guard {
 
 // observation is the state of the clock at one moment.
 type observation struct {
-	wall time.Time
-	jump time.Duration
+	wall, trusted time.Time
+	jump          time.Duration
 	// majority is zero if no time is confirmed, and age is the age of the confirmation.
 	majority time.Time
 	age      time.Duration
@@ -127,14 +127,14 @@ func (g *Guard) observe() observation {
 	if g.jump = step; -maxStep <= step && step <= max(maxStep, g.downtime) {
 		g.trusted, g.jump, g.downtime = anchorAt(wall), 0, g.downtime-step
 	}
-	return observation{wall, g.jump, g.majority.now(), time.Since(g.majority.taken)}
+	return observation{wall, g.trusted.now(), g.jump, g.majority.now(), time.Since(g.majority.taken)}
 }
 
 // now is the wall clock, unless that is known to be behind.
 func (o observation) now() time.Time {
 	switch {
 	case o.majority.IsZero() && o.jump < 0:
-		return o.wall.Round(0).Add(-o.jump)
+		return o.trusted
 	case o.majority.After(o.wall.Add(maxSkew)):
 		return o.majority
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -201,6 +202,22 @@ func TestCorruptStateStillDetectsAJump(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.restart(0, decade)
+		m.wantPaused()
+	})
+}
+
+func TestVoteThatOverlapsRestoreDoesNotApproveAJump(t *testing.T) {
+	withMachines(t, 2, func(t *testing.T, all []*machine) {
+		m, opts := all[0], all[0].opts
+		m.Save()
+		m.offset, all[1].offset = decade, decade
+		var once sync.Once
+		opts.Poll = func(ctx context.Context, receive func(object.NodeID, time.Time, bool) bool) error {
+			defer once.Do(func() { m.Restore(m.dir) })
+			return m.opts.Poll(ctx, receive)
+		}
+		m.Guard = New(opts)
+		m.Confirm(t.Context())
 		m.wantPaused()
 	})
 }

@@ -18,6 +18,8 @@ const (
 	saveInterval = 7 * day
 )
 
+var errChanged = fault.New(fault.Unavailable, "cannot confirm the time: the clock or the layout has just changed")
+
 // PollFunc asks the other nodes for their clocks. It passes each answer to receive, one at a time,
 // until receive returns true or a timeout of its own expires.
 type PollFunc func(ctx context.Context, receive func(node object.NodeID, clock time.Time, jumped bool) (done bool)) error
@@ -80,6 +82,9 @@ func (g *Guard) poll(ctx context.Context) error {
 	t, err := tally(votes, len(ring.Nodes))
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if (g.jump - before.jump).Abs() > precision {
+		return errChanged // this node's own vote is outdated
+	}
 	if errors.Is(err, ErrPaused) {
 		g.majority = anchor{}
 	}
@@ -113,7 +118,7 @@ func (g *Guard) Confirm(ctx context.Context) (now time.Time, err error) {
 		return now, nil
 	}
 	if err == nil {
-		err = fault.New(fault.Unavailable, "cannot confirm the time: the clock or the layout has just changed")
+		err = errChanged
 	}
 	return now, err
 }

@@ -79,7 +79,7 @@ func (g *Guard) Save() {
 	g.saving.Lock()
 	defer g.saving.Unlock()
 	o := g.observe()
-	data, err := json.Marshal(state{stateFormat, o.wall.Add(-o.jump).UTC(), 0 < o.jump && o.jump <= maxDowntime})
+	data, err := json.Marshal(state{stateFormat, o.trusted.UTC(), 0 < o.jump && o.jump <= maxDowntime})
 	if err == nil {
 		err = errors.Join(atomicfile.RemoveLeftovers(file), atomicfile.Write(file, data))
 	}

@@ -98,6 +98,9 @@ func (c *Client) rewrite(ctx context.Context, owner blockapi.Owner, hashes []obj
 	for _, h := range hashes {
 		g.Go(func() error {
 			plain, err := c.Get(ctx, h)
+			if fault.Is(err, fault.Corrupt) { // a restore sends the block after NotFound
+				return fault.New(fault.NotFound, "no replica has an intact copy: %s", err)
+			}
 			if err != nil {
 				return err
 			}
