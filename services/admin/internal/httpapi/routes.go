@@ -133,7 +133,7 @@ func operations() []operation {
 		write("CreateConsoleLink", tagToken, "Makes a link that signs in at the console once, with all rights, within an hour. An extension.", createConsoleLink),
 		write("DeleteAdminToken", tagToken, "Revokes an admin token.", deleteAdminToken, idParam),
 
-		write("ExportControlRecords", tagBackup, "Buckets, names, keys with their secrets, admin tokens: as they are stored. These operations are what hangar backup and hangar restore are made of; extensions.", exportControlRecords),
+		write("ExportControlRecords", tagBackup, "Buckets, names, keys with their secrets, admin tokens: as they are stored. These operations are what hangar backup and hangar restore are made of; extensions.", exportControlRecords, afterRecord),
 		large(write("ImportControlRecords", tagBackup, "Takes such records over; what is there stays.", importControlRecords)),
 		unaudited(write("ExportRowHeads", tagBackup, "Lists the rows of a table of a bucket behind one.", exportRowHeads)),
 		unaudited(large(write("ExportRows", tagBackup, "Reads rows.", exportRows))),
