@@ -76,7 +76,7 @@ export const settings = [
     fields: (v) => [['days', 'Days for which new versions cannot be deleted', { type: 'number', min: 1, value: lockDays(v) }, 'Empty: only objects for which a client requests retention are locked.'],
       ['mode', 'Mode', Object.entries(lockModes).map(([m, text]) => [m, `${m[0]}${m.slice(1).toLowerCase()}: ${text}`, v?.default?.mode === m])]],
     parse: (f, v) => f.days ? { default: { ...Number(f.days) === lockDays(v) ? v.default : { days: Number(f.days) }, mode: f.mode } } : {} },
-  { name: 'policy', title: 'Public access', words: (v, b) => b.public ? [publicTag(b), anonymousOf(b).map(grantLines)] : b.access ? 'off' : 'unknown',
+  { name: 'policy', title: 'Public access', words: (v, all, b) => b.public ? [publicTag(b), anonymousOf(b).map(grantLines)] : b.access ? 'off' : 'unknown',
     warning: 'Anyone can read public files by their address, without a key. This form changes only its own statement in the bucket policy. To turn off all public access, use Block public access.', action: (v) => !open(v) && 'Make public',
     fields: (v) => [open(v) && ['on', 'Public', { type: 'checkbox', checked: true }], folderField('folder', open(v) ? folder(open(v)) : '', 'public/', policyFolder)],
     parse: (f, v, bucket) => publicly(v, bucket, f.on === false ? undefined : f.folder) },
