@@ -119,6 +119,8 @@ func operations() []operation {
 		read("ListObjectVersions", tagBucket, "The versions of an object, newest first.", listObjectVersions, inBucket, ofKey, afterVersion),
 		read("ListDeletedObjects", tagBucket, "Objects that were deleted and can be restored. A page may be empty although others follow.", listDeletedObjects, inBucket, ofPrefix, afterKey),
 		auditBody(write("RestoreObjects", tagBucket, "Brings deleted objects back as they were before.", restoreObjects)),
+		pointInTime(write("RewindBucket", tagBucket, "Restores a page of objects to their state at an earlier time, by adding versions and delete markers. An extension.", rewindBucket)),
+		pointInTime(write("CloneBucket", tagBucket, "Copies a page of objects into a new bucket that shares their blocks. An extension.", cloneBucket)),
 
 		auditBody(write("AddBucketAlias", tagAlias, "Gives a bucket a name: a global one, or one that a key alone knows.", addBucketAlias)),
 		auditBody(write("RemoveBucketAlias", tagAlias, "Takes a name from a bucket.", removeBucketAlias)),
