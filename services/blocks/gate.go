@@ -17,9 +17,10 @@ import (
 // gate counts the requests under way, so that the store is closed after the
 // last of them: an endpoint that has stopped listening may still be answering.
 type gate struct {
-	node blockapi.Node
-	peer blockapi.Peer
-	move nodeapi.Transferer
+	node   blockapi.Node
+	peer   blockapi.Peer
+	stager blockapi.Stager
+	move   nodeapi.Transferer
 	// foreground is told how long reads and writes take.
 	foreground *work.Foreground
 
@@ -34,12 +35,13 @@ var (
 	_ blockapi.Peer = (*gate)(nil)
 
 	_ blockapi.Opener = (*gate)(nil)
+	_ blockapi.Stager = (*gate)(nil)
 
 	_ nodeapi.Transferer = (*gate)(nil)
 )
 
 func newGate(s *store.Store, m nodeapi.Transferer, f *work.Foreground) *gate {
-	return &gate{node: s, peer: s, move: m, foreground: f, idle: make(chan struct{})}
+	return &gate{node: s, peer: s, stager: s, move: m, foreground: f, idle: make(chan struct{})}
 }
 
 func (g *gate) enter() error {
@@ -95,6 +97,23 @@ func (g *gate) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b bl
 	err := g.node.Put(ctx, epoch, owner, b)
 	g.observe("put", size, began)
 	return err
+}
+
+func (g *gate) Stage(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) error {
+	if err := g.enter(); err != nil {
+		return err
+	}
+	defer g.leave()
+	defer g.observe("stage", len(b.Data), time.Now())
+	return g.stager.Stage(ctx, epoch, owner, b)
+}
+
+func (g *gate) Commit(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
+	if err := g.enter(); err != nil {
+		return nil, err
+	}
+	defer g.leave()
+	return g.stager.Commit(ctx, epoch, owner, hashes)
 }
 
 func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {

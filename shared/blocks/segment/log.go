@@ -116,7 +116,7 @@ type Log struct {
 
 	// appending is held while a record is written; it guards active and next.
 	appending sync.Mutex
-	active    *file // nil until the next Append begins a file
+	active    [MovedLane + 1]*file // by lane; nil until the next Append begins a file
 	next      ID
 
 	mu    sync.RWMutex // guards files
@@ -220,7 +220,7 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 		if err := l.recover(s, size, max(durable, fileHeader)); err != nil {
 			return errors.Join(err, f.Close())
 		}
-		l.active = s
+		l.active[0] = s
 	case l.opts.Uncut && !l.opts.ReadOnly && size > durable:
 		// The caller may come to rely on records that a crashed process left in the page cache.
 		if err := f.Sync(); err != nil {
@@ -271,18 +271,18 @@ func (l *Log) recover(s *file, size, from int64) error {
 // Location once it is remembered or given up: until then the segment is Busy,
 // so that nobody takes the record for dead. Errors: StorageFull, and nothing
 // was written.
-func (l *Log) Append(b blockapi.Block) (Location, error) { return l.append(b, l.opts.ReserveBytes) }
+func (l *Log) Append(b blockapi.Block) (Location, error) { return l.append(0, b, l.opts.ReserveBytes) }
 
 // AppendMoved is Append for records whose old place is freed later: it may use
 // half of the reserve, so that a full disk can be compacted.
 func (l *Log) AppendMoved(b blockapi.Block) (Location, error) {
-	return l.append(b, l.opts.ReserveBytes/2)
+	return l.append(0, b, l.opts.ReserveBytes/2)
 }
 
 // AppendUnreserved is Append for records that free space or are small enough to
 // be let into the reserve: the caller has looked how much of it is left. Once
 // the log is broken (ErrBroken) it is unknown whether the record was written.
-func (l *Log) AppendUnreserved(b blockapi.Block) (Location, error) { return l.append(b, 0) }
+func (l *Log) AppendUnreserved(b blockapi.Block) (Location, error) { return l.append(0, b, 0) }
 
 // ErrBroken says that an Ordered log takes no more records until it is opened
 // again. It comes as the cause of a StorageFull.
@@ -295,7 +295,7 @@ func (l *Log) AppendMany(all []blockapi.Block) ([]Location, error) {
 		return nil, nil
 	}
 	records := make([]Entry, len(all))
-	if err := l.appendAll(all, records, l.opts.ReserveBytes); err != nil {
+	if err := l.appendAll(0, all, records, l.opts.ReserveBytes); err != nil {
 		return nil, err
 	}
 	places := make([]Location, len(all))
@@ -305,9 +305,9 @@ func (l *Log) AppendMany(all []blockapi.Block) ([]Location, error) {
 	return places, nil
 }
 
-func (l *Log) append(b blockapi.Block, reserve int64) (Location, error) {
+func (l *Log) append(lane Lane, b blockapi.Block, reserve int64) (Location, error) {
 	var record [1]Entry
-	if err := l.appendAll([]blockapi.Block{b}, record[:], reserve); err != nil {
+	if err := l.appendAll(lane, []blockapi.Block{b}, record[:], reserve); err != nil {
 		return Location{}, err
 	}
 	return record[0].Location, nil
@@ -315,7 +315,7 @@ func (l *Log) append(b blockapi.Block, reserve int64) (Location, error) {
 
 // appendAll writes blocks, of which there is one at least, and sets the record of
 // each. Errors: as Append.
-func (l *Log) appendAll(all []blockapi.Block, records []Entry, reserve int64) error {
+func (l *Log) appendAll(lane Lane, all []blockapi.Block, records []Entry, reserve int64) error {
 	if l.opts.ReadOnly {
 		return fault.New(fault.StorageFull, "%s takes no new blocks", l.dir)
 	}
@@ -336,7 +336,7 @@ func (l *Log) appendAll(all []blockapi.Block, records []Entry, reserve int64) er
 	}
 	l.appending.Lock()
 	defer l.appending.Unlock()
-	s, err := l.current(size)
+	s, err := l.current(lane, size)
 	if err != nil {
 		return err
 	}
@@ -408,8 +408,8 @@ func (l *Log) Settle(loc Location) {
 
 // current returns the file that a record of n bytes goes to. The caller holds
 // appending.
-func (l *Log) current(n int64) (*file, error) {
-	if s := l.active; s != nil {
+func (l *Log) current(lane Lane, n int64) (*file, error) {
+	if s := l.active[lane]; s != nil {
 		err := s.broken()
 		if end := s.written.Load(); err == nil && (end == fileHeader || end+n <= l.opts.SegmentBytes) {
 			return s, nil
@@ -418,7 +418,7 @@ func (l *Log) current(n int64) (*file, error) {
 			return nil, err
 		}
 	}
-	return l.begin()
+	return l.begin(lane)
 }
 
 // end leaves a segment as one that is full, or broken by an error. The caller
@@ -442,14 +442,14 @@ func (l *Log) end(s *file, broken error) error {
 }
 
 // begin makes a new file the one that records go to. The caller holds appending.
-func (l *Log) begin() (*file, error) {
-	l.active = nil // full or broken
+func (l *Log) begin(lane Lane) (*file, error) {
+	l.active[lane] = nil // full or broken
 	s, err := l.create(l.next)
 	if err != nil {
 		return nil, err
 	}
 	l.next++
-	l.active = s
+	l.active[lane] = s
 	l.bytes.Add(fileHeader)
 	l.mu.Lock()
 	l.files[s.id] = s
@@ -462,14 +462,15 @@ func (l *Log) begin() (*file, error) {
 func (l *Log) Seal(id ID) error {
 	l.appending.Lock()
 	defer l.appending.Unlock()
-	s := l.active
+	l.closeSideLane(id)
+	s := l.active[0]
 	if s == nil || s.id != id || s.written.Load() == fileHeader {
 		return nil
 	}
 	if err := l.end(s, s.broken()); err != nil {
 		return err
 	}
-	_, err := l.begin()
+	_, err := l.begin(0)
 	return err
 }
 
@@ -509,10 +510,10 @@ func (l *Log) newFile(id ID, path string, f File) *file {
 func (l *Log) End() (id ID, end int64) {
 	l.appending.Lock()
 	defer l.appending.Unlock()
-	if l.active == nil {
+	if l.active[0] == nil {
 		return l.next, 0
 	}
-	return l.active.id, l.active.written.Load()
+	return l.active[0].id, l.active[0].written.Load()
 }
 
 // Sync returns once the record at loc, and all written before it in the same
@@ -617,8 +618,11 @@ type Info struct {
 	// Busy says that records may still be appended, or were appended and are
 	// not settled. What is not busy never becomes so again.
 	Busy bool
-	// Active says that it is the one that records are appended to.
+	// Active says that records are appended to it.
 	Active bool
+	// Idle says that it is active in a lane other than 0, with all records settled. Such a
+	// segment may never fill up.
+	Idle bool
 	// HeldBytes is what it takes on the disk, without what was given back.
 	HeldBytes int64
 }
@@ -642,9 +646,10 @@ func (l *Log) infos() []Info {
 		if l.solid.Load() {
 			holes = 0 // whatever the file says
 		}
+		lane, unsettled := slices.Index(l.active[:], s), s.unsettled.Load() > 0
 		infos = append(infos, Info{
 			ID: id, Bytes: end - fileHeader, End: end, HeldBytes: end - fileHeader - holes,
-			Busy: s == l.active || s.unsettled.Load() > 0, Active: s == l.active,
+			Busy: lane >= 0 || unsettled, Active: lane >= 0, Idle: lane > 0 && !unsettled,
 		})
 	}
 	return infos

@@ -149,13 +149,13 @@ func (l *Log) holds(s *file) bool {
 func (l *Log) rotateFrom(s *file) error {
 	l.appending.Lock()
 	defer l.appending.Unlock()
-	if l.active != s {
+	if l.closeSideLane(s.id); l.active[0] != s {
 		return nil
 	}
 	if err := l.end(s, s.broken()); err != nil {
 		return err
 	}
-	_, err := l.begin()
+	_, err := l.begin(0)
 	return err
 }
 

@@ -321,7 +321,7 @@ func TestSyncsAreShared(t *testing.T) {
 	}}
 	l := open(t, t.TempDir(), o, nil)
 	add(t, l, blocktest.BlockOf([]byte("a")))
-	f := l.active.f.(*slowSync)
+	f := l.active[0].f.(*slowSync)
 	f.gate = make(chan struct{})
 	count.Store(0)
 	const writers = 32

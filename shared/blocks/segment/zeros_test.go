@@ -69,7 +69,7 @@ func TestZeroAhead(t *testing.T) {
 			if s.End != last.End() {
 				t.Errorf("segment %d ends at %d, its last record at %d", s.ID, s.End, last.End())
 			}
-			if n := size(t, dir, s.ID); s.ID != l.active.id && n != last.End() {
+			if n := size(t, dir, s.ID); s.ID != l.active[0].id && n != last.End() {
 				t.Errorf("the full file %d kept %d bytes of zeros", s.ID, n-last.End())
 			}
 			for _, at := range got {
@@ -78,7 +78,7 @@ func TestZeroAhead(t *testing.T) {
 		}
 	}
 	verify(l)
-	last := l.active.id
+	last := l.active[0].id
 	l.Close()
 	l = open(t, dir, o, nil)
 	verify(l)

@@ -283,7 +283,7 @@ func (f *Forecast) risk(c *Cluster) {
 		for _, n := range set {
 			combinations *= float64(len(c.Nodes[index[n]].Disks))
 		}
-		sets[fmt.Sprint(set)] = combinations
+		sets[fmt.Sprint(slices.Sorted(slices.Values(set)))] = combinations
 	}
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
@@ -303,7 +303,11 @@ func (f *Forecast) risk(c *Cluster) {
 	for _, n := range sets {
 		all += n
 	}
-	f.ObjectLoss = chance(byDisks + byZones)
+	// A node keeps an object's blocks on one disk, but the blocks are spread over the replica sets,
+	// and the loss of any one destroys the object.
+	blocks := max(1, math.Ceil(float64(c.ObjectBytes)/(1<<20)))
+	touched := func(groups float64) float64 { return groups * (1 - math.Pow(1-1/groups, blocks)) }
+	f.ObjectLoss = chance(touched(float64(len(sets)))*byDisks + touched(float64(min(binomial(zonesOf(c), spans), int64(len(sets)))))*byZones)
 	f.AnyLoss = chance(all*byDisks + byZones*float64(binomial(zonesOf(c), spans)))
 }
 

@@ -152,3 +152,18 @@ func TestRisk(t *testing.T) {
 		t.Errorf("one place %g, three %g", one.ObjectLoss, three.ObjectLoss)
 	}
 }
+
+// With one replica, a large object is lost with any of the nodes, and a small one only with its own.
+func TestRiskGrowsWithTheNodesThatAnObjectSpans(t *testing.T) {
+	for size, disks := range map[int64]float64{1 << 20: 1, 1 << 30: 4} {
+		c := Cluster{Nodes: nodes(4, 4, 4, 4), Copies: 1, Assumptions: Usual}
+		c.ObjectBytes = size
+		f, err := Make(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := disks*Usual.DiskFailures + Usual.ZoneFailures; f.ObjectLoss < 0.95*want || f.ObjectLoss > want {
+			t.Errorf("%d bytes: risk %g, want about %g", size, f.ObjectLoss, want)
+		}
+	}
+}

@@ -60,6 +60,9 @@ func IDOf(o blockapi.Owner) (id OwnerID) {
 	return id
 }
 
+// Version returns the object version that the owner belongs to.
+func (id OwnerID) Version() object.VersionID { return object.VersionID(id[8:versionPrefix]) }
+
 func objectSum(b object.BucketID, key string) []byte {
 	h := sha256.New()
 	h.Write(b[:])

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -377,22 +378,25 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 		if err != nil {
 			return err
 		}
-		g, gctx := errgroup.WithContext(ctx)
-		g.SetLimit(max(m.Concurrency(), 1))
-		for _, e := range page.Entries {
-			g.Go(func() error {
-				if err := m.bring(gctx, from, n, e); err != nil {
-					return err
-				}
-				m.count(l.Partition, func(f *fill) {
-					seen.items++
-					seen.bytes += e.StoredBytes
-					f.items, f.bytes = max(f.items, seen.items), max(f.bytes, seen.bytes)
+		err = m.Store.TakeMany(ctx, func(take store.TakeFunc) error {
+			g, gctx := errgroup.WithContext(ctx)
+			g.SetLimit(max(m.Concurrency(), 1))
+			for _, e := range page.Entries {
+				g.Go(func() error {
+					if err := m.bring(gctx, from, n, e, take); err != nil {
+						return err
+					}
+					m.count(l.Partition, func(f *fill) {
+						seen.items++
+						seen.bytes += e.StoredBytes
+						f.items, f.bytes = max(f.items, seen.items), max(f.bytes, seen.bytes)
+					})
+					return nil
 				})
-				return nil
-			})
-		}
-		if err := g.Wait(); err != nil {
+			}
+			return g.Wait()
+		})
+		if err != nil {
 			return err
 		}
 		if err := m.work.Rest(ctx, time.Since(began)); err != nil {
@@ -406,7 +410,7 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 
 // bring takes one block over. One that was collected meanwhile is passed over,
 // and so is one that no node can read: it is queued, so that it shows.
-func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry) error {
+func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry, take store.TakeFunc) error {
 	lacking, held, err := m.Store.Lacking(e.Hash, e.Owners)
 	if err != nil {
 		return err
@@ -414,7 +418,7 @@ func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e block
 	if !held && len(lacking) == 0 { // a missing block keeps its references
 		lacking = e.Owners[:min(1, len(e.Owners))]
 	}
-	err = bring(ctx, m.Deps, from, e.Hash, lacking)
+	err = bring(ctx, m.Deps, from, e.Hash, lacking, take)
 	switch {
 	case fault.Is(err, fault.Corrupt):
 		return m.Store.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n}})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,6 +114,9 @@ func (c *collector) takeHints(ctx context.Context) error {
 
 // suspectReleased queues the owners that hints mean: many in one commit.
 func (c *collector) suspectReleased(ctx context.Context, hints ...blockapi.Released) error {
+	c.store.closeAbandoned(ctx, func(o blockapi.Owner, _ *upload) bool {
+		return slices.ContainsFunc(hints, func(r blockapi.Released) bool { return r.Version == o.Version })
+	})
 	var settled, others []index.OwnerID
 	flush := func(least int) error {
 		if len(settled)+len(others) < least {

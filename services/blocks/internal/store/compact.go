@@ -28,13 +28,16 @@ const (
 // job is how a segment is rewritten: where its records go to, who rests meanwhile
 // (nil: nobody), where to begin, and after how many bytes to leave off, 0: never.
 type job struct {
-	place  func(b blockapi.Block, from segment.ID) (segment.Location, error)
+	place  placeFunc
 	worker *work.Worker
 	from   int64
 	budget int64
 	// give gives the disk back what was moved, before the segment is deleted.
 	give bool
 }
+
+// placeFunc appends the copy of a record.
+type placeFunc func(b blockapi.Block, from segment.ID, p volume.Placement) (segment.Location, error)
 
 // errEnough ends a scan when the budget of a job is used up.
 var errEnough = errors.New("enough was moved for now")
@@ -128,7 +131,7 @@ func (s *Store) worstIn(space volume.Space, segments []segment.Info, live map[se
 	var whole, part []segment.Waste
 	for _, seg := range segments {
 		lives := live[seg.ID].LiveBytes
-		w := segment.Waste{ID: seg.ID, TakenBytes: seg.Bytes, NeededBytes: lives, Active: seg.Active}
+		w := segment.Waste{ID: seg.ID, TakenBytes: seg.Bytes, NeededBytes: lives, Active: seg.Active && !seg.Idle}
 		if short {
 			w.TakenBytes = seg.HeldBytes
 			if was, given := s.given[seg.ID]; !solid && (!given || was != lives) {
@@ -374,8 +377,19 @@ func (m *mover) visit(e segment.Entry) (err error) {
 		}
 		return nil // a live record stays, and so does the segment
 	}
+	var p volume.Placement
+	err = s.index.View(func(r kv.Reader) error {
+		owners, err := index.OwnersOf(r, e.Hash, 1)
+		if len(owners) > 0 {
+			p.Version = owners[0].Version()
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	to := e
-	if to.Location, err = m.job.place(b, e.Segment); err != nil {
+	if to.Location, err = m.job.place(b, e.Segment, p); err != nil {
 		return err
 	}
 	m.moves = append(m.moves, move{known.Location, e.Location, to})

@@ -64,6 +64,7 @@ func (s *Store) Run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		g.Go("committer", s.committer.Run)
 		g.Go("clock", s.keepClock)
+		g.Go("uploads", s.closeIdleUploads)
 		g.Go("hints", s.gc.takeHints)
 		every := func(w *work.Worker, period time.Duration, do func(context.Context) error) {
 			w.Go(g, func(ctx context.Context) error { return w.Every(ctx, period, do) })

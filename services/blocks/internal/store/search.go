@@ -110,6 +110,7 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 			e.Segment = index.Nowhere
 			f.found = append(f.found, relocation{e, known.Location})
 		}
+	case s.log.Sync(e.Location) != nil: // the record of a running upload may be indexed only once it is durable
 	case found:
 		// The block has moved if the scanned record is readable and the record at the indexed location
 		// is not.

@@ -75,6 +75,7 @@ type simulation struct {
 	freeBytes int64
 
 	objects []simObject // acknowledged, and not deleted
+	staged  []simObject // not committed yet; they outlive restarts of the store
 	// The blocks that may be unreadable.
 	corrupted, absent map[object.Hash]bool
 }
@@ -198,7 +199,9 @@ func (s *simulation) step() {
 		accidents[i]()
 		return
 	}
-	operations := []func() error{s.uploadNew, s.uploadNew, s.uploadNew, s.uploadAgain, s.copy, s.delete, s.compact, s.compact}
+	operations := []func() error{
+		s.uploadNew, s.uploadNew, s.uploadAgain, s.stage, s.stage, s.commit, s.refill, s.copy, s.delete, s.delete, s.compact, s.compact,
+	}
 	i, failure := s.rnd.IntN(len(operations)), []error{nil, nil, nil, errHalted, errHalted, syscall.EIO, syscall.ENOSPC}[s.rnd.IntN(7)]
 	s.disk.failAfter(s.rnd.IntN(1<<s.rnd.IntN(6)), failure)
 	err := operations[i]()
@@ -285,6 +288,45 @@ func (s *simulation) upload(blocks []blockapi.Block) error {
 	}
 	s.acknowledge(o)
 	return nil
+}
+
+// stage continues all unfinished uploads, and may begin another one. It ignores errors, like a
+// writer whose retry has succeeded: Commit must notice every loss by itself.
+func (s *simulation) stage() (err error) {
+	if len(s.staged) < 3 {
+		s.staged = append(s.staged, simObject{owner: blocktest.Owner()})
+	}
+	for i, b := range s.newBlocks(len(s.staged), 9000) {
+		s.staged[i].blocks = append(s.staged[i].blocks, b)
+		err = errors.Join(err, s.Stage(s.t.Context(), epoch, s.staged[i].owner, b))
+	}
+	return err
+}
+
+func (s *simulation) commit() error {
+	err := s.stage()
+	i := s.rnd.IntN(len(s.staged))
+	o := s.staged[i]
+	s.staged = slices.Delete(s.staged, i, i+1)
+	missing, failed := s.Commit(s.t.Context(), epoch, o.owner, o.hashes())
+	if failed == nil && len(missing) == 0 {
+		s.acknowledge(o)
+	}
+	return errors.Join(err, failed)
+}
+
+func (s *simulation) refill() error {
+	o := simObject{blocktest.Owner(), s.newBlocks(4, 5000)}
+	err := s.TakeMany(s.t.Context(), func(take TakeFunc) error {
+		for _, b := range o.blocks {
+			take(s.t.Context(), o.owner, b) // TakeMany must report the error too
+		}
+		return nil
+	})
+	if err == nil {
+		s.acknowledge(o)
+	}
+	return err
 }
 
 func (s *simulation) acknowledge(o simObject) {

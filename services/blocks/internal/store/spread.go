@@ -28,8 +28,7 @@ func (s *Store) Drain(ctx context.Context) error {
 		if ctx.Err() != nil || !s.log.Draining(seg.ID) {
 			return
 		}
-		place := func(b blockapi.Block, _ segment.ID) (segment.Location, error) { return s.log.Append(b) }
-		_, err := s.rewrite(ctx, seg.ID, live, job{place: place, worker: s.workers.drain})
+		_, err := s.rewrite(ctx, seg.ID, live, job{place: s.log.AppendMoved, worker: s.workers.drain})
 		errs = append(errs, err)
 		if left, err := s.draining(); err == nil {
 			s.workers.drain.Progress("%s", progress(left))
@@ -118,7 +117,7 @@ func (s *Store) Rebalance(ctx context.Context, r Rebalanced) (Rebalanced, error)
 
 // placeByLack puts records into the directories that have less than their share,
 // and, what fits none of them exactly, into those that have not more.
-func (s *Store) placeByLack(over map[volume.Slot]int64) func(blockapi.Block, segment.ID) (segment.Location, error) {
+func (s *Store) placeByLack(over map[volume.Slot]int64) placeFunc {
 	lack, others := make(map[volume.Slot]int64), make(map[volume.Slot]int64)
 	for slot, n := range over {
 		lack[slot] = max(-n, 0)
@@ -126,10 +125,10 @@ func (s *Store) placeByLack(over map[volume.Slot]int64) func(blockapi.Block, seg
 			others[slot] = math.MaxInt64
 		}
 	}
-	return func(b blockapi.Block, _ segment.ID) (segment.Location, error) {
-		at, err := s.log.AppendWithin(b, lack)
+	return func(b blockapi.Block, _ segment.ID, p volume.Placement) (segment.Location, error) {
+		at, err := s.log.AppendWithin(b, p, lack)
 		if err != nil {
-			return s.log.AppendWithin(b, others)
+			return s.log.AppendWithin(b, p, others)
 		}
 		lack[volume.SlotOf(at.Segment)] -= at.RecordBytes()
 		return at, nil

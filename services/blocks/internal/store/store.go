@@ -113,6 +113,7 @@ type Store struct {
 	members members
 	wanted  wanted
 	workers workers
+	uploads uploads
 	cached  indexCache
 	// window is when the sweep begins.
 	window func() work.Window
@@ -167,6 +168,7 @@ func Open(dir string, idx Index, opts Options) (*Store, error) {
 	}
 	s := &Store{opts: opts, index: idx, committer: kv.NewCommitterFor(idx, index.MaxChangeBytes), codec: codec, now: opts.Clock,
 		stuck: make(map[segment.ID]int64), given: make(map[segment.ID]int64), solid: make(map[volume.Slot]bool)}
+	s.uploads.byOwner = make(map[blockapi.Owner]*upload)
 	if err := claim(idx, volume.SegmentsOf(dir)); err != nil {
 		return nil, err
 	}
@@ -266,73 +268,52 @@ func (s *Store) touch(owner blockapi.Owner) index.Touch {
 
 // Put implements blockapi.Node.
 func (s *Store) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) error {
-	if err := s.epoch.check(epoch); err != nil { // before the work
-		s.counters.OldEpochs.Add(1)
+	if done, err := s.deduplicate(ctx, epoch, owner, b); done || err != nil {
 		return err
-	}
-	if err := s.codec.Verify(b); err != nil {
-		return err
-	}
-	if err := s.Writable(); err != nil {
-		return err
-	}
-	s.counters.Puts.Add(1)
-	intact, err := s.Intact(ctx, b.Hash)
-	if err != nil {
-		return err
-	}
-	if intact {
-		missing, err := s.refer(ctx, s.fenced(epoch), owner, []object.Hash{b.Hash})
-		if err != nil {
-			return err
-		}
-		if len(missing) == 0 {
-			s.counters.Known.Add(1)
-			return nil
-		}
 	}
 	return s.write(ctx, s.fenced(epoch), owner, b)
 }
 
+// deduplicate validates a put, and completes it with a reference if an intact copy is stored.
+func (s *Store) deduplicate(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) (done bool, err error) {
+	if err := s.epoch.check(epoch); err != nil { // before the work
+		s.counters.OldEpochs.Add(1)
+		return false, err
+	}
+	if err := s.codec.Verify(b); err != nil {
+		return false, err
+	}
+	if err := s.Writable(); err != nil {
+		return false, err
+	}
+	s.counters.Puts.Add(1)
+	if intact, err := s.Intact(ctx, b.Hash); err != nil || !intact {
+		return false, err
+	}
+	if missing, err := s.refer(ctx, s.fenced(epoch), owner, []object.Hash{b.Hash}); err != nil || len(missing) > 0 {
+		return false, err
+	}
+	s.counters.Known.Add(1)
+	return true, nil
+}
+
 // write stores a block, in place of any older copy.
 func (s *Store) write(ctx context.Context, commit commit, owner blockapi.Owner, b blockapi.Block) error {
-	at, err := s.durably(ctx, b)
+	at, err := s.durably(ctx, b, volume.Placement{Version: owner.Version})
 	if err != nil {
 		return err
 	}
 	defer s.log.Settle(at)
-	return s.indexRecords(ctx, commit, owner, segment.Entry{Location: at, Hash: b.Hash, Encoding: b.Encoding, PlainBytes: b.PlainBytes})
-}
-
-// indexRecords adds durable records to the index in one commit. If a record replaces a missing
-// block, the failed repair of that block is retried at once, which takes it off the list of errors.
-func (s *Store) indexRecords(ctx context.Context, commit commit, owner blockapi.Owner, records ...segment.Entry) error {
-	repaired := false
-	err := commit(ctx, func(tx *kv.Tx) error {
-		for _, e := range records {
-			old, err := index.PutBlock(tx, s.touch(owner), e.Hash, index.Block{Location: e.Location, Encoding: e.Encoding, PlainBytes: e.PlainBytes})
-			if err == nil && old.Missing() {
-				repaired, err = true, index.Expedite(tx, e.Hash, s.now())
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if repaired {
-		s.wakeUp()
-	}
-	return err
+	return s.indexRecords(ctx, commit, newPending(owner, b, at))
 }
 
 // durably writes a block's record and makes it durable. The caller settles it.
 // Where a directory turns out not to sync, the next one is tried: what may lie
 // in the first is remembered by nobody.
-func (s *Store) durably(ctx context.Context, b blockapi.Block) (segment.Location, error) {
+func (s *Store) durably(ctx context.Context, b blockapi.Block, p volume.Placement) (segment.Location, error) {
 	var failed error
 	for range s.log.Len() {
-		at, err := s.append(ctx, b)
+		at, err := s.append(ctx, b, p)
 		if err != nil && failed != nil {
 			err = fault.Wrap(fault.KindOf(err), errors.Join(failed, err), "after a directory failed")
 		}
@@ -352,9 +333,9 @@ func (s *Store) durably(ctx context.Context, b blockapi.Block) (segment.Location
 }
 
 // append writes a block's record, not yet durable. The caller settles it.
-func (s *Store) append(ctx context.Context, b blockapi.Block) (segment.Location, error) {
+func (s *Store) append(ctx context.Context, b blockapi.Block, p volume.Placement) (segment.Location, error) {
 	_, writing := span.Start(ctx, "segment.append")
-	at, err := s.log.Append(b)
+	at, err := s.log.Append(b, p)
 	writing.Int("hangar.bytes", int64(len(b.Data)))
 	writing.End(err)
 	return at, err

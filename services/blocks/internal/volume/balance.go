@@ -38,6 +38,12 @@ func (b *balance) pick(rooms []int64, n int64) int {
 	return best
 }
 
+// redirect charges a record that pick gave to one directory to another one.
+func (b *balance) redirect(from, to int, n int64) {
+	b.owed[from] += float64(n)
+	b.owed[to] -= float64(n)
+}
+
 // Fill is how a directory is filled.
 type Fill struct {
 	Slot Slot

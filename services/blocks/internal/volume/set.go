@@ -21,6 +21,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
@@ -65,8 +66,9 @@ type volume struct {
 type Set struct {
 	volumes []*volume // in the order of slots; it never changes
 
-	mu      sync.Mutex
-	balance balance // guarded by mu
+	mu       sync.Mutex
+	balance  balance  // guarded by mu
+	affinity affinity // guarded by mu
 }
 
 // Open opens directories, at least one; durable is as in segment.Open, of all.
@@ -205,7 +207,7 @@ func (v *volume) refusal(n int64) error {
 
 // pick chooses the directory for a record of n bytes, none that was tried. limit
 // bounds what directories get, if it is not nil. Errors: StorageFull.
-func (s *Set) pick(n int64, limit map[Slot]int64, tried []bool) (int, error) {
+func (s *Set) pick(n int64, version object.VersionID, limit map[Slot]int64, tried []bool) (int, error) {
 	now := time.Now()
 	for _, soundOnly := range []bool{true, false} {
 		rooms := make([]int64, len(s.volumes))
@@ -220,6 +222,13 @@ func (s *Set) pick(n int64, limit map[Slot]int64, tried []bool) (int, error) {
 		}
 		s.mu.Lock()
 		i := s.balance.pick(rooms, n)
+		if last, found := s.affinity.get(version); found && rooms[last] >= n {
+			s.balance.redirect(i, last, n)
+			i = last
+		}
+		if i >= 0 {
+			s.affinity.set(version, i)
+		}
 		s.mu.Unlock()
 		if i >= 0 {
 			return i, nil
@@ -234,25 +243,27 @@ func (s *Set) pick(n int64, limit map[Slot]int64, tried []bool) (int, error) {
 	return -1, fault.Wrap(fault.StorageFull, cmp.Or(oneLine(errs), errors.New("all are read-only or full")), "no data directory takes a block")
 }
 
-// Append is that of segment.Log, in the directory whose turn it is; one that
+// Append is that of segment.Log, in the object's directory or else the next; one that
 // fails is passed over. Errors: StorageFull: none took the record.
-func (s *Set) Append(b blockapi.Block) (segment.Location, error) { return s.AppendWithin(b, nil) }
+func (s *Set) Append(b blockapi.Block, p Placement) (segment.Location, error) {
+	return s.AppendWithin(b, p, nil)
+}
 
 // AppendWithin is Append to directories that limit names, each for as much as it
 // says; nil is all of them.
-func (s *Set) AppendWithin(b blockapi.Block, limit map[Slot]int64) (segment.Location, error) {
+func (s *Set) AppendWithin(b blockapi.Block, p Placement, limit map[Slot]int64) (segment.Location, error) {
 	if len(s.volumes) == 1 && limit == nil && s.volumes[0].CapacityBytes == 0 {
-		return s.volumes[0].log.Append(b)
+		return s.volumes[0].log.AppendTo(p.Lane, b)
 	}
 	tried := make([]bool, len(s.volumes))
 	n := segment.Location{StoredBytes: int64(len(b.Data))}.RecordBytes()
 	var errs []error
 	for {
-		i, err := s.pick(n, limit, tried)
+		i, err := s.pick(n, p.Version, limit, tried)
 		if err != nil {
 			return segment.Location{}, errors.Join(append([]error{err}, errs...)...)
 		}
-		at, err := s.volumes[i].log.Append(b)
+		at, err := s.volumes[i].log.AppendTo(p.Lane, b)
 		if err == nil || !fault.Is(err, fault.StorageFull) {
 			return at, err
 		}
@@ -266,11 +277,11 @@ func (s *Set) avoid(v *volume) { v.avoided.Store(new(time.Now().Add(avoidFor))) 
 
 // AppendMoved is that of segment.Log, in the directory that the record comes
 // from. What comes from one that takes nothing goes to the others.
-func (s *Set) AppendMoved(b blockapi.Block, from segment.ID) (segment.Location, error) {
+func (s *Set) AppendMoved(b blockapi.Block, from segment.ID, p Placement) (segment.Location, error) {
 	if v := s.of(from); v != nil && v.Use == Write {
-		return v.log.AppendMoved(b)
+		return v.log.AppendTo(segment.MovedLane, b)
 	}
-	return s.Append(b)
+	return s.Append(b, p)
 }
 
 // Sync is that of segment.Log. A directory that fails is avoided for a while.

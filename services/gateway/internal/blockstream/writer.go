@@ -25,6 +25,7 @@ type Writer struct {
 	stopWatch func()      // stops watching for an outage
 	begun     atomic.Bool // a block is stored, so a brief outage no longer cancels the writer
 	owner     blockapi.Owner
+	upload    blockapi.Upload // nil if each block is made durable by itself
 	cipher    Cipher
 	room      int            // bytes of content that fit into a block
 	slots     chan struct{}  // one element for each block in flight
@@ -98,6 +99,9 @@ func (w *Writer) WriteInline(ctx context.Context, in Input) (record.Manifest, er
 // unchanged read error of the input.
 func (w *Writer) WriteAll(in Input, limit int64) error {
 	r, buf, n, ended := in.rest, in.buf, in.n, in.ended
+	if uploader, ok := w.p.blocks.(blockapi.Uploader); ok && !ended {
+		w.upload = uploader.NewUpload(w.owner)
+	}
 	for {
 		w.size += int64(n)
 		if w.size > limit {
@@ -152,7 +156,7 @@ func (w *Writer) add(buf []byte, n int, last bool) error {
 			w.cancel(err)
 			return
 		}
-		err = w.p.blocks.Write(w.ctx, w.owner, data, func(hash object.Hash) {
+		err = w.writeBlock(data, func(hash object.Hash) {
 			w.mu.Lock()
 			copy(w.page[at:], hash[:])
 			w.mu.Unlock()
@@ -166,6 +170,13 @@ func (w *Writer) add(buf []byte, n int, last bool) error {
 		w.begun.Store(true)
 	})
 	return nil
+}
+
+func (w *Writer) writeBlock(data []byte, named func(object.Hash)) error {
+	if w.upload != nil {
+		return w.upload.Write(w.ctx, data, named)
+	}
+	return w.p.blocks.Write(w.ctx, w.owner, data, named)
 }
 
 // acquireSlot waits until another block may be in flight. Afterwards the caller must receive from
@@ -198,12 +209,17 @@ func (w *Writer) failure(err error) error {
 	return err
 }
 
-// drain waits for all writes in flight. The wait can be long on a slow link, so drain then checks
+// drain waits until all writes are durable. The wait can be long on a slow link, so drain then checks
 // that the blocks are still protected from garbage collection.
 func (w *Writer) drain() error {
 	w.inFlight.Wait()
 	if err := w.failure(nil); err != nil {
 		return err
+	}
+	if w.upload != nil {
+		if err := w.upload.Commit(w.ctx); err != nil {
+			return w.failure(err)
+		}
 	}
 	return w.RenewClaim()
 }

@@ -110,7 +110,9 @@ type PutRequest struct {
 	Epoch      uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	// XXH3-64 of the hash, seeded with the XXH3-64 of the payload. A node that finds the same
 	// checksum does not hash the payload again. Only plain blocks have a checksum.
-	Checksum      *uint64 `protobuf:"fixed64,6,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
+	Checksum *uint64 `protobuf:"fixed64,6,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
+	// A node in the sender's process may answer before the block is durable.
+	Stage         bool `protobuf:"varint,7,opt,name=stage,proto3" json:"stage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -185,6 +187,13 @@ func (x *PutRequest) GetChecksum() uint64 {
 		return *x.Checksum
 	}
 	return 0
+}
+
+func (x *PutRequest) GetStage() bool {
+	if x != nil {
+		return x.Stage
+	}
+	return false
 }
 
 type GetRequest struct {
@@ -312,7 +321,9 @@ type ReferenceRequest struct {
 	Missed bool `protobuf:"varint,4,opt,name=missed,proto3" json:"missed,omitempty"`
 	// A node (16 bytes) that has the blocks: those that the receiver lacks it fetches from
 	// there by itself, and does not name as missing. Nodes that do not know this do.
-	From          []byte `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
+	From []byte `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
+	// Makes the owner's staged blocks durable, instead of adding references.
+	Commit        bool `protobuf:"varint,6,opt,name=commit,proto3" json:"commit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -380,6 +391,13 @@ func (x *ReferenceRequest) GetFrom() []byte {
 		return x.From
 	}
 	return nil
+}
+
+func (x *ReferenceRequest) GetCommit() bool {
+	if x != nil {
+		return x.Commit
+	}
+	return false
 }
 
 type ReferenceAnswer struct {
@@ -1204,7 +1222,7 @@ const file_block_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\fR\aversion\x12\x1a\n" +
 	"\bmanifest\x18\x04 \x01(\fR\bmanifest\x12\x12\n" +
-	"\x04part\x18\x05 \x01(\x05R\x04part\"\xcf\x01\n" +
+	"\x04part\x18\x05 \x01(\x05R\x04part\"\xe5\x01\n" +
 	"\n" +
 	"PutRequest\x12,\n" +
 	"\x05owner\x18\x01 \x01(\v2\x16.hangar.block.v1.OwnerR\x05owner\x12\x12\n" +
@@ -1213,7 +1231,8 @@ const file_block_proto_rawDesc = "" +
 	"plainBytes\x12\x1a\n" +
 	"\bencoding\x18\x04 \x01(\rR\bencoding\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x1f\n" +
-	"\bchecksum\x18\x06 \x01(\x06H\x00R\bchecksum\x88\x01\x01B\v\n" +
+	"\bchecksum\x18\x06 \x01(\x06H\x00R\bchecksum\x88\x01\x01\x12\x14\n" +
+	"\x05stage\x18\a \x01(\bR\x05stageB\v\n" +
 	"\t_checksum\"6\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
@@ -1224,13 +1243,14 @@ const file_block_proto_rawDesc = "" +
 	"plainBytes\x12\x1a\n" +
 	"\bencoding\x18\x02 \x01(\rR\bencoding\x12\x1f\n" +
 	"\bchecksum\x18\x03 \x01(\x06H\x00R\bchecksum\x88\x01\x01B\v\n" +
-	"\t_checksum\"\x9a\x01\n" +
+	"\t_checksum\"\xb2\x01\n" +
 	"\x10ReferenceRequest\x12,\n" +
 	"\x05owner\x18\x01 \x01(\v2\x16.hangar.block.v1.OwnerR\x05owner\x12\x16\n" +
 	"\x06hashes\x18\x02 \x01(\fR\x06hashes\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06missed\x18\x04 \x01(\bR\x06missed\x12\x12\n" +
-	"\x04from\x18\x05 \x01(\fR\x04from\"+\n" +
+	"\x04from\x18\x05 \x01(\fR\x04from\x12\x16\n" +
+	"\x06commit\x18\x06 \x01(\bR\x06commit\"+\n" +
 	"\x0fReferenceAnswer\x12\x18\n" +
 	"\amissing\x18\x01 \x01(\fR\amissing\"\xcb\x01\n" +
 	"\aRelease\x12\x16\n" +

@@ -69,9 +69,12 @@ func stopAll(stops []func()) {
 }
 
 func (e *Endpoint) put(ctx context.Context, m rpc.Message) (rpc.Message, error) {
-	epoch, owner, b, err := putFromWire(m)
+	epoch, owner, b, stage, err := putFromWire(m)
 	if err != nil {
 		return rpc.Message{}, err
+	}
+	if stager, ok := e.node.(blockapi.Stager); ok && stage && m.Near {
+		return rpc.Message{}, stager.Stage(ctx, epoch, owner, b)
 	}
 	return rpc.Message{}, e.node.Put(ctx, epoch, owner, b)
 }
@@ -134,7 +137,9 @@ func (e *Endpoint) reference(ctx context.Context, m rpc.Message) (rpc.Message, e
 		return rpc.Message{}, err
 	}
 	var missing []object.Hash
-	if len(w.GetFrom()) > 0 {
+	if stager, ok := e.node.(blockapi.Stager); ok && w.GetCommit() {
+		missing, err = stager.Commit(ctx, w.GetEpoch(), owner, hashes)
+	} else if len(w.GetFrom()) > 0 {
 		var from object.NodeID
 		if err = fixed(from[:], w.GetFrom(), "node id"); err == nil {
 			err = e.node.Fetch(ctx, w.GetEpoch(), owner, hashes, from)

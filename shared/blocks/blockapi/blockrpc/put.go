@@ -46,6 +46,11 @@ func (c *Client) Buffer(n int) []byte { return c.opts.Buffers.Get(n) }
 // Write implements blockapi.Store. The client takes ownership of buf, so that it can keep sending
 // the block to slow replicas after a quorum has answered and Write has returned.
 func (c *Client) Write(ctx context.Context, owner blockapi.Owner, buf []byte, named func(object.Hash)) error {
+	return c.write(ctx, owner, buf, named, nil)
+}
+
+// write is Write. The block may be staged if it belongs to an upload.
+func (c *Client) write(ctx context.Context, owner blockapi.Owner, buf []byte, named func(object.Hash), u *upload) error {
 	err := checkSize(buf)
 	if err == nil {
 		err = ctx.Err()
@@ -63,7 +68,7 @@ func (c *Client) Write(ctx context.Context, owner blockapi.Owner, buf []byte, na
 		c.Recycle(buf)
 	}
 	named(b.Hash)
-	w := &write{client: c, what: "store block", owner: owner, block: b, plainSum: plainSum}
+	w := &write{client: c, what: "store block", owner: owner, block: b, plainSum: plainSum, upload: u}
 	if err := w.address(); err != nil {
 		w.release()
 		return err
@@ -83,6 +88,7 @@ type write struct {
 	what   string
 	owner  blockapi.Owner
 	block  blockapi.Block // release() recycles the block's data
+	upload *upload        // nil for a separate write
 	// plainSum is the checksum of the block's content.
 	plainSum uint64
 	// The field `held` is the number of bytes reserved from the client's memory limit, to keep the
@@ -93,6 +99,7 @@ type write struct {
 	place   place
 	message rpc.Message
 	quorum  *quorum
+	stage   bool
 	// crossOnce is true if the last attempt skipped remote nodes, which must be asked to fetch the
 	// block from a replica.
 	crossOnce bool
@@ -128,7 +135,8 @@ func (w *write) address() error {
 	if err != nil {
 		return err
 	}
-	m, err := putToWire(at.epoch, w.owner, w.block, w.plainSum)
+	w.stage = w.upload != nil && len(at.sets) == 1 && len(at.sets[0]) == 1
+	m, err := putToWire(at.epoch, w.owner, w.block, w.plainSum, w.stage)
 	if err != nil {
 		return err
 	}
@@ -286,7 +294,10 @@ func (w *write) send(ctx context.Context, node object.NodeID) outcome {
 	t := c.health.beginTransfer(node, int64(len(w.block.Data)))
 	to := c.bulk(opPut, node)
 	to.Silence, to.Moves = c.opts.WriteTimeout, func() { c.health.moved(node) }
-	_, err := c.caller.Call(ctx, to, w.message)
+	answer, err := c.caller.Call(ctx, to, w.message)
+	if err == nil && w.stage && answer.Near {
+		w.upload.recordStaged(stagingTarget{node, w.place.epoch}, w.block.Hash)
+	}
 	if err != nil && ctx.Err() != nil { // whatever the error, the wait was cancelled
 		err = fault.Wrap(fault.Indeterminate, err, "no answer in time")
 	}

@@ -68,8 +68,8 @@ func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 
 // putToWire encodes a put. plainSum is the checksum of the content that was hashed. A compressed
 // block goes without: each node makes sure that the block decodes to its hash.
-func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64) (rpc.Message, error) {
-	w := &blockpb.PutRequest{Owner: ownerToWire(o), Hash: b.Hash[:], PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding), Epoch: epoch}
+func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64, stage bool) (rpc.Message, error) {
+	w := &blockpb.PutRequest{Owner: ownerToWire(o), Hash: b.Hash[:], PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding), Epoch: epoch, Stage: stage}
 	if b.Encoding == blockapi.Plain {
 		w.Checksum = putSum(b.Hash, plainSum)
 	}
@@ -77,13 +77,13 @@ func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64
 	return rpc.Message{Head: head, Payload: b.Data}, err
 }
 
-func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Block, err error) {
+func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Block, stage bool, err error) {
 	var w blockpb.PutRequest
 	if err := unmarshal(m.Head, &w); err != nil {
-		return 0, o, b, err
+		return 0, o, b, false, err
 	}
 	if o, err = ownerFromWire(w.GetOwner()); err != nil {
-		return 0, o, b, err
+		return 0, o, b, false, err
 	}
 	b, err = blockFromWire(w.GetHash(), w.GetPlainBytes(), w.GetEncoding(), m.Payload)
 	if b.Hashed = m.Near; !m.Near && w.Checksum != nil && b.Encoding == blockapi.Plain && b.PlainBytes == int64(len(b.Data)) {
@@ -91,7 +91,7 @@ func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Bloc
 		b.DataSum = xxh3.Hash(b.Data)
 		b.Hashed = w.GetChecksum() == *putSum(b.Hash, b.DataSum)
 	}
-	return w.GetEpoch(), o, b, err
+	return w.GetEpoch(), o, b, w.GetStage(), err
 }
 
 // putSum binds the checksum of a block's content to the block's hash.

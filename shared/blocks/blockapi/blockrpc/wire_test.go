@@ -19,11 +19,11 @@ import (
 func TestWireRoundTrips(t *testing.T) {
 	o, b := blocktest.Owner(), blocktest.BlockOf(blocktest.Random(10))
 	b.Encoding = blockapi.Zstd
-	m, err := putToWire(7, o, b, 0)
+	m, err := putToWire(7, o, b, 0, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	epoch, gotOwner, gotBlock, err := putFromWire(m)
+	epoch, gotOwner, gotBlock, _, err := putFromWire(m)
 	if err != nil || epoch != 7 || gotOwner != o || gotBlock.Hash != b.Hash || gotBlock.Encoding != b.Encoding || gotBlock.PlainBytes != b.PlainBytes {
 		t.Fatalf("%+v %+v %v", gotOwner, gotBlock, err)
 	}
@@ -119,7 +119,7 @@ func TestWhichPutsAreHashed(t *testing.T) {
 		"another encoding":      {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding = uint32(blockapi.Zstd) }},
 	} {
 		sent := blocktest.BlockOf(blocktest.Random(1000))
-		m, err := putToWire(1, blocktest.Owner(), sent, xxh3.Hash(sent.Data))
+		m, err := putToWire(1, blocktest.Owner(), sent, xxh3.Hash(sent.Data), false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +131,7 @@ func TestWhichPutsAreHashed(t *testing.T) {
 		if m.Head, err = marshal(&w); err != nil {
 			t.Fatal(err)
 		}
-		_, _, got, err := putFromWire(m)
+		_, _, got, _, err := putFromWire(m)
 		if err != nil || got.Hashed != c.trusted {
 			t.Errorf("%s: trusted %v, %v", name, got.Hashed, err)
 		}
@@ -144,14 +144,14 @@ func TestWhichPutsAreHashed(t *testing.T) {
 // FuzzHeads feeds arbitrary bytes to every decoder: nothing panics, and what is
 // refused is refused as Invalid.
 func FuzzHeads(f *testing.F) {
-	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")), 0)
+	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")), 0, false)
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(m.Head)
 	f.Fuzz(func(t *testing.T, head []byte) {
 		m := rpc.Message{Head: head}
-		_, _, _, put := putFromWire(m)
+		_, _, _, _, put := putFromWire(m)
 		var w blockpb.Release
 		reading, release := unmarshal(head, &w), error(nil)
 		if reading == nil {

@@ -1,0 +1,122 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/wire/span"
+)
+
+// A batch is flushed when it reaches one of these limits. They bound the size of the commit, and the
+// work that a crash can undo.
+const (
+	batchRecords = 256
+	batchBytes   = 64 << 20
+)
+
+// pending is a record that is written, but not indexed yet.
+type pending struct {
+	segment.Entry
+	owner blockapi.Owner
+}
+
+func newPending(owner blockapi.Owner, b blockapi.Block, at segment.Location) pending {
+	return pending{segment.Entry{Location: at, Hash: b.Hash, Encoding: b.Encoding, PlainBytes: b.PlainBytes}, owner}
+}
+
+// batch stores many blocks with one sync per file and one commit, in the same order as Put. Until
+// then the index does not know them, and their segments are busy. It is not safe for concurrent use.
+type batch struct {
+	store   *Store
+	lane    segment.Lane
+	records []pending
+	bytes   int64
+}
+
+func (b *batch) add(ctx context.Context, owner blockapi.Owner, block blockapi.Block) error {
+	if slices.ContainsFunc(b.records, func(p pending) bool { return p.Hash == block.Hash && p.owner == owner }) {
+		return nil
+	}
+	at, err := b.store.append(ctx, block, volume.Placement{Version: owner.Version, Lane: b.lane})
+	if err != nil {
+		return err
+	}
+	b.records = append(b.records, newPending(owner, block, at))
+	if b.bytes += at.StoredBytes; b.bytes < batchBytes && len(b.records) < batchRecords {
+		return nil
+	}
+	return b.flush(ctx)
+}
+
+// flush empties the batch. After an error its blocks may be lost.
+func (b *batch) flush(ctx context.Context) (err error) {
+	s, records := b.store, b.records
+	if len(records) == 0 {
+		return nil
+	}
+	b.records, b.bytes = nil, 0
+	_, syncing := span.Start(ctx, "segment.sync")
+	for i := 0; i < len(records) && err == nil; i++ {
+		err = s.log.Sync(records[i].Location)
+	}
+	syncing.End(err)
+	if err == nil { // one request's timeout must not discard the blocks of earlier requests
+		err = s.indexRecords(context.WithoutCancel(ctx), s.committer.Update, records...)
+	}
+	for _, p := range records {
+		s.log.Settle(p.Location)
+	}
+	return err
+}
+
+// indexRecords adds durable records to the index in one commit. If a record replaces a missing
+// block, the failed repair of that block is retried at once, which takes it off the list of errors.
+func (s *Store) indexRecords(ctx context.Context, commit commit, records ...pending) error {
+	repaired := false
+	err := commit(ctx, func(tx *kv.Tx) error {
+		for _, p := range records {
+			old, err := index.PutBlock(tx, s.touch(p.owner), p.Hash, index.Block{Location: p.Location, Encoding: p.Encoding, PlainBytes: p.PlainBytes})
+			if err == nil && old.Missing() {
+				repaired, err = true, index.Expedite(tx, p.Hash, s.now())
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if repaired {
+		s.wakeUp()
+	}
+	return err
+}
+
+// TakeFunc stores a verified block from another node, like Store.Take.
+type TakeFunc func(context.Context, blockapi.Owner, blockapi.Block) error
+
+// TakeMany runs fill, which may call take concurrently. The blocks share
+// syncs and commits, and are durable only when TakeMany returns nil.
+func (s *Store) TakeMany(ctx context.Context, fill func(take TakeFunc) error) error {
+	var mu sync.Mutex
+	b := batch{store: s}
+	var failed error // a failed flush also loses the blocks of earlier calls
+	err := fill(func(ctx context.Context, owner blockapi.Owner, block blockapi.Block) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if failed = cmp.Or(failed, s.Writable()); failed == nil {
+			failed = b.add(ctx, owner, block)
+		}
+		if failed == nil {
+			s.counters.Repaired.Add(1)
+		}
+		return failed
+	})
+	return cmp.Or(b.flush(ctx), failed, err)
+}

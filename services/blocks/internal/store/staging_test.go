@@ -1,0 +1,140 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+)
+
+// withLargeSegments returns a store that has adopted its epoch, and has an open segment on each disk.
+func withLargeSegments(t *testing.T) *simulation {
+	s := newSimulation(t, 0)
+	s.opts.Segments.SegmentBytes = 4 << 20
+	s.reboot(false)
+	for range s.use {
+		s.must(s.upload(s.newBlocks(1, 100)))
+	}
+	s.disk.syncs, s.disk.commits = 0, 0
+	return s
+}
+
+// uploadInterleaved stages the blocks of several objects in turn, and commits them.
+func (s *simulation) uploadInterleaved(objects, blocks int) {
+	var all []simObject
+	for range objects {
+		all = append(all, simObject{blocktest.Owner(), s.newBlocks(blocks, 1000)})
+	}
+	for i := range blocks {
+		for _, o := range all {
+			s.must(s.Stage(s.t.Context(), epoch, o.owner, o.blocks[i]))
+		}
+	}
+	for _, o := range all {
+		if missing, err := s.Commit(s.t.Context(), epoch, o.owner, o.hashes()); err != nil || len(missing) > 0 {
+			s.t.Fatalf("%d blocks are missing: %v", len(missing), err)
+		}
+		s.acknowledge(o)
+	}
+}
+
+func TestUploadTakesOneSyncAndOneCommit(t *testing.T) {
+	s := withLargeSegments(t)
+	s.uploadInterleaved(1, 64)
+	if s.disk.syncs != 1 || s.disk.commits != 1 {
+		t.Errorf("%d syncs and %d commits", s.disk.syncs, s.disk.commits)
+	}
+	s.reboot(true)
+	s.check()
+}
+
+func TestRefillTakesOneSyncPerDiskAndBatch(t *testing.T) {
+	s := withLargeSegments(t)
+	s.must(s.TakeMany(t.Context(), func(take TakeFunc) error {
+		for _, b := range s.newBlocks(500, 100) {
+			o := simObject{blocktest.Owner(), []blockapi.Block{b}}
+			s.must(take(t.Context(), o.owner, b))
+			s.acknowledge(o)
+		}
+		return nil
+	}))
+	if s.disk.syncs != 6 || s.disk.commits != 2 {
+		t.Errorf("%d syncs and %d commits", s.disk.syncs, s.disk.commits)
+	}
+	s.reboot(true)
+	s.check()
+}
+
+func TestConcurrentUploadsStayContiguous(t *testing.T) {
+	s := withLargeSegments(t)
+	check := func(when string) {
+		for _, o := range s.objects {
+			_, last := s.locate(o.blocks[0].Hash)
+			for _, h := range o.hashes()[1:] {
+				_, at := s.locate(h)
+				if at.Segment != last.Segment || at.End()-at.RecordBytes() != last.End() {
+					t.Fatalf("%s: a block at %+v follows one at %+v", when, at, last)
+				}
+				last = at
+			}
+		}
+	}
+	for range 4 {
+		s.uploadInterleaved(8, 10)
+	}
+	check("after the upload")
+	for range 12 {
+		s.must(s.delete())
+	}
+	s.must(s.Compact(t.Context()))
+	if s.counters.BytesMoved.Load() == 0 {
+		t.Fatal("nothing was compacted")
+	}
+	check("after compaction")
+	s.use[1] = "=ro"
+	s.reboot(true)
+	s.must(s.Drain(t.Context()))
+	check("after draining")
+}
+
+func TestPartsShareADiskUntilItIsFull(t *testing.T) {
+	w := newWorld(t, spread(t, "%a=16MB,%b=16MB"))
+	part := blocktest.Owner()
+	var disks []volume.Slot
+	for range 20 {
+		part.Part++
+		b, _, err := w.find(w.put(t, part, blocktest.Random(1_000_000)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		disks = append(disks, volume.SlotOf(b.Segment))
+	}
+	if runs := slices.Compact(slices.Clone(disks)); len(runs) != 2 || disks[14] != disks[0] {
+		t.Errorf("the parts are on the disks %v", disks)
+	}
+}
+
+func TestAbortedUploadIsCollected(t *testing.T) {
+	s := withLargeSegments(t)
+	s.must(s.stage())
+	s.objects = s.staged
+	s.must(s.delete())
+	if u, err := s.Usage(); err != nil || u.Blocks != 3 || len(s.uploads.byOwner) > 0 {
+		t.Errorf("%d blocks and %d uploads are left: %v", u.Blocks, len(s.uploads.byOwner), err)
+	}
+}
+
+func TestRebuildDoesNotIndexUnsyncedRecords(t *testing.T) {
+	s := withLargeSegments(t)
+	for range 6 {
+		s.must(s.stage())
+	}
+	s.must(s.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
+	s.must(s.upload(s.staged[0].blocks))
+	s.reboot(true)
+	s.check()
+}

@@ -1,0 +1,33 @@
+package segment
+
+import "hangar.example/hangar.git/shared/blocks/blockapi"
+
+// Lane selects one of the files that a log appends to. Concurrent writers use different lanes, so
+// that the records of each stay together on the disk. Append uses lane 0, and an Ordered log must use
+// no other. A lane gets a file with its first record.
+type Lane int
+
+const (
+	// WriterLanes is the number of lanes for new records, from 0. The AWS CLI sends ten parts at once.
+	WriterLanes = 10
+	// MovedLane is for compaction. Like AppendMoved, it may use half of the reserve.
+	MovedLane Lane = WriterLanes
+)
+
+// AppendTo is Append in the given lane.
+func (l *Log) AppendTo(lane Lane, b blockapi.Block) (Location, error) {
+	if lane == MovedLane {
+		return l.append(lane, b, l.opts.ReserveBytes/2)
+	}
+	return l.append(lane, b, l.opts.ReserveBytes)
+}
+
+// closeSideLane makes s take no more records if it is the file of a lane other than 0. The caller
+// holds appending.
+func (l *Log) closeSideLane(s ID) {
+	for lane, f := range l.active {
+		if lane > 0 && f != nil && f.id == s {
+			l.active[lane] = nil
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package segment
+
+import (
+	"math/rand/v2"
+	"os"
+	"testing"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
+)
+
+// coldFile counts the requests that reach the disk through an initially empty page cache.
+type coldFile struct {
+	*os.File
+	cached   map[int64]bool
+	requests int
+}
+
+func (f *coldFile) Prefetch(offset, length int64) {
+	before := len(f.cached)
+	for page := offset / pageBytes; page*pageBytes < offset+length; page++ {
+		f.cached[page] = true
+	}
+	if len(f.cached) > before {
+		f.requests++
+	}
+}
+
+func (f *coldFile) Evict(_, _ int64) {}
+
+func (f *coldFile) ReadAt(b []byte, offset int64) (int, error) {
+	f.Prefetch(offset, int64(len(b)))
+	return f.File.ReadAt(b, offset)
+}
+
+func TestDiskReadsPerObject(t *testing.T) {
+	f := &coldFile{}
+	l := open(t, t.TempDir(), Options{NoSync: true, OpenFile: func(path string, _ bool) (_ File, err error) {
+		f.File, err = os.Create(path)
+		return f, err
+	}}, nil)
+	l.opts.SegmentBytes = 1 << 30 // also on a small disk
+	block := blocktest.BlockOf(blocktest.Random(1 << 20))
+	var records []Location
+	for range 80 {
+		records = append(records, add(t, l, block))
+	}
+	for _, c := range []struct {
+		name                          string
+		blocks, stride, requests, mib int
+	}{
+		{"one block", 1, 1, 1, 1},
+		{"a small object", 4, 1, 4, 4},
+		{"a large object", 64, 1, 20, 72},
+		{"an object between three others", 16, 4, 16, 16},
+	} {
+		f.cached, f.requests, l.active[0].readers = make(map[int64]bool), 0, readAhead{}
+		rnd := rand.New(rand.NewPCG(1, 1))
+		for first := 0; first < c.blocks; first += 4 { // the gateway reads four blocks at once
+			for _, i := range rnd.Perm(min(4, c.blocks)) {
+				check(t, l, records[(first+i)*c.stride], block.Data)
+			}
+		}
+		if mib := len(f.cached) * pageBytes >> 20; f.requests > c.requests || mib > c.mib {
+			t.Errorf("%s: %d requests for %d MiB, want at most %d for %d MiB", c.name, f.requests, mib, c.requests, c.mib)
+		}
+	}
+}
