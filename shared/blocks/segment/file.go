@@ -230,7 +230,8 @@ func (f *osFile) WriteAt(b []byte, off int64) (int, error) {
 // Sync makes everything written durable, the file's length with it, but not its
 // times. One caller at a time.
 func (f *osFile) Sync() error {
-	upTo := f.written.Load()
+	// The last, partial page stays cached: the next append would have to read it from the disk.
+	upTo := f.written.Load() &^ int64(os.Getpagesize()-1)
 	if err := osfile.SyncData(f.File); err != nil {
 		return err
 	}
