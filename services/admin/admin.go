@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/internal/clockguard"
+	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
@@ -63,6 +64,8 @@ type Config struct {
 
 	Audit Audit
 
+	Alerts alerts.Config
+
 	ZoneLimits allowance.Limits `env:"HANGAR_ZONE_LIMITS" desc:"What background work may use of the lines of zones, such as: attic 5Mbit 01-06=40Mbit; office 50Mbit. It is set whenever the process starts, as hangar zone limit does"`
 
 	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Time of day, on the clock of the machine, at which the work begins that comes daily or less often, such as scrubs. Disks that nobody uses sleep for the rest of the day. off: at any time"`
@@ -84,7 +87,8 @@ func (c *Config) Validate() error {
 	if _, _, err := c.targets(); err != nil {
 		return err
 	}
-	return cmp.Or(c.ACME.Validate(), c.certificate(nil).Validate())
+	_, err := alerts.New(c.Alerts)
+	return cmp.Or(err, c.ACME.Validate(), c.certificate(nil).Validate())
 }
 
 func (c *Config) certificate(log *slog.Logger) certificate.Files {
@@ -157,6 +161,7 @@ type Service struct {
 	auditor *auditor.Auditor
 	// notify sends events; nil without targets.
 	notify *notify.Sender
+	alerts *alerts.Sender
 	http   *httpapi.Server
 	ready  chan struct{}
 	addr   net.Addr // set before ready is closed
@@ -193,6 +198,10 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	s.drive = coordinator.New(coordinator.Options{
 		Store: store, Mirror: deps.Mirror, Caller: deps.Conn, Node: deps.Conn.Node(), Log: deps.Log,
 	})
+	var err error
+	if s.alerts, err = alerts.New(cfg.Alerts); err != nil {
+		return nil, err
+	}
 	if err := s.setUpEvents(); err != nil {
 		return nil, err
 	}
@@ -205,12 +214,13 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock}
 	s.ops = controlplane.New(cluster, controlplane.Options{
 		Notify: s.notify, Driver: s.drive, Rows: deps.Rows, SurvivingRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
+		Connected: deps.Conn.NATS().IsConnected,
 	})
 	s.auditor = s.newAuditor()
 	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)
 	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})
 	s.http = httpapi.New(httpapi.Options{
-		Ops: s.ops, Day: s.day, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
+		Ops: s.ops, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
 	})
 	return s, nil
 }
@@ -274,6 +284,7 @@ func (s *Service) Run(ctx context.Context) error {
 		g.Go("last day", s.day.Run)
 		g.Go("control state", s.watchControlState)
 		g.Go("replication", s.watchReplication)
+		s.watchProblems(g)
 		g.Go("places", s.trackAges)
 		g.Go("feature level", s.maintainLevel)
 		g.Go("keyring", s.ops.Seals.Run)
@@ -308,12 +319,21 @@ func (s *Service) Run(ctx context.Context) error {
 	})
 }
 
+// Listen opens the port of the Admin API before Run does, so that clients wait instead of being
+// refused. It must not be called concurrently with Run, which closes the listener.
+func (s *Service) Listen(ctx context.Context) (_ net.Listener, err error) {
+	if s.deps.Listener == nil {
+		if s.deps.Listener, err = new(net.ListenConfig).Listen(ctx, "tcp", s.cfg.Addr); err != nil {
+			return nil, fmt.Errorf("HANGAR_ADMIN_ADDR: %w", err)
+		}
+	}
+	return s.deps.Listener, nil
+}
+
 // listen opens the port of the Admin API, and loads its certificate files if it has any.
 func (s *Service) listen(ctx context.Context) (l net.Listener, files *tls.Config, err error) {
-	if l = s.deps.Listener; l == nil {
-		if l, err = new(net.ListenConfig).Listen(ctx, "tcp", s.cfg.Addr); err != nil {
-			return nil, nil, fmt.Errorf("HANGAR_ADMIN_ADDR: %w", err)
-		}
+	if l, err = s.Listen(ctx); err != nil {
+		return nil, nil, err
 	}
 	if files, err = s.certificateFiles(); err != nil {
 		return nil, nil, errors.Join(err, l.Close())

@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/ops/problems"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // clusterMetrics shows the cluster as this admin process sees it: all of them
@@ -16,6 +17,8 @@ type clusterMetrics struct{ ops *controlplane.Plane }
 
 var (
 	nodeLabels      = []string{"id", "service", "zone"}
+	descProblems    = clusterDesc("problems", "Current problems by severity: critical, error or warning.", "severity")
+	descProblem     = clusterDesc("problem_start_timestamp_seconds", "When a current problem began, in Unix seconds.", "name", "subject", "severity")
 	descHealthy     = clusterDesc("healthy", "1 while all storage nodes are up and take writes and all copies are within reach, else 0.")
 	descAvailable   = clusterDesc("available", "1 while every partition has a quorum of nodes that take writes, else 0.")
 	descKnown       = clusterDesc("known_nodes", "Nodes that have a role or were seen in the last ten minutes.")
@@ -42,7 +45,7 @@ func clusterDesc(name, help string, labels ...string) *prometheus.Desc {
 // Describe implements prometheus.Collector.
 func (clusterMetrics) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		descHealthy, descAvailable, descKnown, descConnected, descStorage, descStorageOK, descPartitions, descQuorum,
+		descProblems, descProblem, descHealthy, descAvailable, descKnown, descConnected, descStorage, descStorageOK, descPartitions, descQuorum,
 		descAllOK, descFactor, descLate, descNodeInfo, descNodeUp, descNodeFailing, descNodeSilent, descNodeFree, descNodeSize,
 	} {
 		to <- d
@@ -57,6 +60,14 @@ func (m clusterMetrics) Collect(to chan<- prometheus.Metric) {
 	m.ops.Look(context.Background()) // which ends
 	is := map[bool]float64{true: 1}
 	h := m.ops.Problems.Health()
+	counts := map[string]float64{adminv2.SeverityCritical: 0, adminv2.SeverityError: 0, adminv2.SeverityWarning: 0}
+	for _, p := range h.Problems {
+		counts[p.Severity]++
+		gauge(descProblem, float64(p.Since.Unix()), p.Name, p.Subject, p.Severity)
+	}
+	for severity, n := range counts {
+		gauge(descProblems, n, severity)
+	}
 	gauge(descHealthy, is[h.Status == problems.Healthy])
 	gauge(descAvailable, is[h.Status != problems.Unavailable])
 	gauge(descKnown, float64(h.KnownNodes))

@@ -137,7 +137,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if err := process.Serve(g, "admin", s.Run, s.Ready()); err != nil {
 			return err
 		}
-		id.Node.AdminAddr, id.Node.Targets = s.Addr().String(), s.Targets()
+		id.Node.AdminAddr, id.Node.Targets, id.Node.Alerts = s.Addr().String(), s.Targets(), s.Alerts()
 		return p.Announce(g, id)
 	})
 }

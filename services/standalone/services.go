@@ -102,11 +102,17 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 		if err := s.storage(ctx, n, rows); err != nil {
 			return err
 		}
+		if err := s.listenBeforeS3(ctx, adm); err != nil {
+			return err
+		}
 		return s.gateway(n, loose, content, adm)
 	})
 	management := sync.OnceValue(func() error { return s.management(n, adm) })
 	finish := func(ctx context.Context) error {
 		made, err := s.complete(ctx, n, adm, before)
+		if err == nil {
+			err = s.rememberBeforeS3(before, made)
+		}
 		if err == nil {
 			err = storage()
 		}
@@ -153,6 +159,7 @@ func (s *server) management(n conns, adm *admin.Service) error {
 	s.consolePath = adm.ConsolePath
 	id := identity("admin", s.c, n.admin, "")
 	id.Node.AdminAddr, id.Node.Targets, id.Node.Seals = s.c.Admin.Addr, adm.Targets(), s.seals
+	id.Node.Alerts = adm.Alerts()
 	if err := s.register(n.admin, id); err != nil {
 		return err
 	}
@@ -301,7 +308,7 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 func (s *server) register(conn *rpc.Conn, id process.Identity) error {
 	id.Now, id.Clock = s.now, s.clock
 	if id.Node.Service == "admin" { // they are those of the process: one of its services tells them
-		id.Warnings = s.t.Health.Warnings
+		id.Health = s.t.Health
 	}
 	stop, err := process.Announce(conn, s.mirror, id)
 	if err != nil {

@@ -16,10 +16,11 @@ type ClusterHealth struct {
 	PartitionsQuorum int    `json:"partitionsQuorum"`
 	PartitionsAllOK  int    `json:"partitionsAllOk"`
 	// The following fields extend Garage's API.
-	Changing bool     `json:"layoutChanging"`
-	Readable bool     `json:"readable" jsonschema:"whether everything can be read, also if writes are refused"`
-	Reasons  []string `json:"reasons"`
-	Warnings []string `json:"warnings"`
+	Changing bool      `json:"layoutChanging"`
+	Readable bool      `json:"readable" jsonschema:"whether everything can be read, also if writes are refused"`
+	Reasons  []string  `json:"reasons"`
+	Warnings []string  `json:"warnings"`
+	Problems []Problem `json:"problems" jsonschema:"the current problems, most severe first"`
 }
 
 // ClusterStatus is the answer of GetClusterStatus.
@@ -27,8 +28,9 @@ type ClusterStatus struct {
 	LayoutVersion uint64       `json:"layoutVersion"`
 	Nodes         []NodeStatus `json:"nodes"`
 	Change        *ChangeJSON  `json:"change"` // extends Garage's API
-	// Warnings extends Garage's API with problems that need attention although requests succeed.
-	Warnings []string `json:"warnings"`
+	// Warnings extends Garage's API with the messages of Problems.
+	Warnings []string  `json:"warnings"`
+	Problems []Problem `json:"problems" jsonschema:"the current problems, most severe first"`
 	// FeatureLevel and Outdated extend Garage's API.
 	FeatureLevel feature.Level `json:"featureLevel" jsonschema:"what every process of the cluster knows; features that need more are refused"`
 	Outdated     []string      `json:"outdated" jsonschema:"the processes that are to be upgraded before the feature level rises"`

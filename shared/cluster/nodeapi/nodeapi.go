@@ -71,6 +71,8 @@ type Node struct {
 	Seals []string `json:"seals,omitempty"`
 	// Targets are those that the node can send events to: see setting.Target.
 	Targets []string `json:"targets,omitempty"`
+	// Alerts are the ids of the destinations to which the node can send alerts.
+	Alerts []string `json:"alerts,omitempty"`
 	// RequestsOnly marks a gateway that runs no cluster-wide jobs.
 	RequestsOnly bool `json:"requestsOnly,omitempty"`
 	// Status is how the node fares, asked for anew at every listing.
@@ -98,6 +100,8 @@ type Status struct {
 	Known *Known `json:"known,omitempty"`
 	// Warnings are what needs the operator's care although requests succeed.
 	Warnings []string `json:"warnings,omitempty"`
+	// WarningSources names the source of each of Warnings: see telemetry.Health.Warn.
+	WarningSources []string `json:"warningSources,omitempty"`
 	// Ways are how blocks travel from here to the nodes that keep them.
 	Ways []rpc.Way `json:"ways,omitempty"`
 	// Traffic is what a gateway has served since it started; nil: it does not say.

@@ -41,6 +41,11 @@ func Events(targets []string) Lease {
 	return Lease{service: "admin", eligible: func(n nodeapi.Node) bool { return overlap(n.Targets, targets) }}
 }
 
+// Alerts is the lease for sending alerts to the destination with the given id.
+func Alerts(destination string) Lease {
+	return Lease{service: "admin", eligible: func(n nodeapi.Node) bool { return slices.Contains(n.Alerts, destination) }}
+}
+
 // Reencryption is the lease for encrypting data that was stored in plaintext. The holder needs one
 // of the root keys with the given ids.
 func Reencryption(rootKeys []string) Lease {

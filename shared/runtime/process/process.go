@@ -118,6 +118,8 @@ type Identity struct {
 	// Warnings are what needs care although requests succeed: those of the process's
 	// health, unless they are given. It does not wait.
 	Warnings func() []string
+	// Health supplies the warnings, with their sources, if Warnings is nil.
+	Health *telemetry.Health
 	// Traffic is what a gateway has served; nil: it does not say.
 	Traffic func() nodeapi.Traffic
 	// Sealing is how far a gateway has sealed old data; nil: it does not say.
@@ -278,9 +280,7 @@ func (p *Process) AwaitControl(ctx context.Context) error {
 // process ready. Call it last.
 func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	id.Now, id.Clock = p.Now, p.Clock
-	if id.Warnings == nil {
-		id.Warnings = p.Telemetry.Health.Warnings
-	}
+	id.Health = p.Telemetry.Health
 	stop, err := Announce(p.Conn, p.Mirror, id)
 	if err != nil {
 		return err
@@ -379,6 +379,8 @@ func (id Identity) status() (s nodeapi.Status) {
 	}
 	if id.Warnings != nil {
 		s.Warnings = id.Warnings()
+	} else if id.Health != nil {
+		s.Warnings, s.WarningSources = id.Health.WarningsWithSources()
 	}
 	if id.Sealing != nil {
 		s.Sealing = id.Sealing()

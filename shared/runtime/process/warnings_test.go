@@ -1,6 +1,8 @@
 package process
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"slices"
 	"strings"
 	"testing"
@@ -11,23 +13,28 @@ import (
 	"hangar.example/hangar.git/shared/wire/certificate"
 )
 
-func TestCertificatesAreWarnedOfInTime(t *testing.T) {
+func TestCertificateWarningsDependOnLifetime(t *testing.T) {
 	now := time.Date(2031, 12, 1, 0, 0, 0, 0, time.UTC)
-	for name, c := range map[string]struct {
-		end  time.Time
-		want string
+	for _, c := range []struct {
+		days, left        int
+		expiring, expired string
 	}{
-		"long":  {now.AddDate(0, 2, 0), ""},
-		"soon":  {now.AddDate(0, 0, 29), "HANGAR_TLS_CERT ends on 2031-12-30"},
-		"ended": {now.AddDate(0, 0, -1), "HANGAR_TLS_CERT ended on 2031-11-30"},
+		{365, 60, "", ""},
+		{365, 29, "HANGAR_TLS_CERT expires on 2031-12-30", ""},
+		{365, -1, "", "HANGAR_TLS_CERT expired on 2031-11-30"},
+		{90, 29, "", ""},
+		{6, 6, "", ""},
+		{6, 2, "", ""},
+		{6, 1, "expires on 2031-12-02", ""},
 	} {
+		pair := &tls.Certificate{Leaf: &x509.Certificate{NotBefore: now.AddDate(0, 0, c.left-c.days), NotAfter: now.AddDate(0, 0, c.left)}}
 		r := prometheus.NewRegistry()
-		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: certificate.Metric, ConstLabels: prometheus.Labels{"setting": "HANGAR_TLS_CERT"},
-		}, func() float64 { return float64(c.end.Unix()) }))
-		got := strings.Join(certificates(r, now), "\n")
-		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
+		r.MustRegister(certificate.Expiry("HANGAR_TLS", &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return pair, nil }}))
+		matches := func(got []string, want string) bool {
+			return (len(got) == 0) == (want == "") && strings.Contains(strings.Join(got, ""), want)
+		}
+		if expiring, expired := certificates(r, now); !matches(expiring, c.expiring) || !matches(expired, c.expired) {
+			t.Errorf("%+v: got %q and %q", c, expiring, expired)
 		}
 	}
 }

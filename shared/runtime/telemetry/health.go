@@ -81,14 +81,22 @@ func (h *Health) Collect(to chan<- prometheus.Metric) {
 }
 
 // Warnings returns those of every name, in the order of names.
-func (h *Health) Warnings() (all []string) {
+func (h *Health) Warnings() []string {
+	all, _ := h.WarningsWithSources()
+	return all
+}
+
+// WarningsWithSources returns all warnings, and for each the name under which it was registered.
+func (h *Health) WarningsWithSources() (all, sources []string) {
 	h.mu.Lock()
 	warn := maps.Clone(h.warn)
 	h.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(warn)) {
-		all = append(all, warn[name]()...)
+		for _, w := range warn[name]() {
+			all, sources = append(all, w), append(sources, name)
+		}
 	}
-	return all
+	return all, sources
 }
 
 // Check runs all checks at once.

@@ -4,6 +4,7 @@ package certificate
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net"
@@ -65,30 +66,42 @@ const Metric = "hangar_certificate_expiry_timestamp_seconds"
 // Expiry is the metric of until when the certificate of a server of TLS holds, by
 // the Setting that it is from.
 func Expiry(setting string, server *tls.Config) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: Metric, ConstLabels: prometheus.Labels{"setting": setting + "_CERT"},
-		Help: "When the certificate that a listener shows expires, in Unix seconds.",
-	}, func() float64 {
+	return newValidity(setting+"_CERT", func() *x509.Certificate {
 		pair, err := server.GetCertificate(&tls.ClientHelloInfo{})
-		if err != nil || pair.Leaf == nil {
-			return 0 // as one that has expired: the alert says to look
+		if err != nil {
+			return nil
 		}
-		return float64(pair.Leaf.NotAfter.Unix())
+		return pair.Leaf
 	})
 }
 
 // PeerExpiry is the same metric of the server that a setting leads to. state is
 // that of the connection; while there is none, what was seen last holds.
 func PeerExpiry(setting string, state func() (tls.ConnectionState, error)) prometheus.Collector {
-	var last atomic.Int64
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: Metric, ConstLabels: prometheus.Labels{"setting": setting},
-		Help: "When the certificate that a listener shows expires, in Unix seconds.",
-	}, func() float64 {
+	var last atomic.Pointer[x509.Certificate]
+	return newValidity(setting, func() *x509.Certificate {
 		if s, err := state(); err == nil && len(s.PeerCertificates) > 0 {
-			last.Store(s.PeerCertificates[0].NotAfter.Unix())
+			last.Store(s.PeerCertificates[0])
 		}
-		return float64(last.Load())
+		return last.Load()
+	})
+}
+
+// LifetimeMetric is the length of the validity period of each certificate in Metric.
+const LifetimeMetric = "hangar_certificate_lifetime_seconds"
+
+// newValidity exports Metric and LifetimeMetric. A missing certificate counts as expired.
+func newValidity(setting string, leaf func() *x509.Certificate) prometheus.Collector {
+	labels := prometheus.Labels{"setting": setting}
+	expiry := prometheus.NewDesc(Metric, "When the certificate that a listener shows expires, in Unix seconds.", nil, labels)
+	lifetime := prometheus.NewDesc(LifetimeMetric, "Length of the validity period of a listener's certificate.", nil, labels)
+	return prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
+		var start, end int64
+		if c := leaf(); c != nil {
+			start, end = c.NotBefore.Unix(), c.NotAfter.Unix()
+		}
+		to <- prometheus.MustNewConstMetric(expiry, prometheus.GaugeValue, float64(end))
+		to <- prometheus.MustNewConstMetric(lifetime, prometheus.GaugeValue, float64(end-start))
 	})
 }
 

@@ -28,7 +28,7 @@ import (
 	"hangar.example/hangar.git/shared/wire/outage"
 )
 
-// Options are the dependencies that only some subjects have. Each may be zero.
+// Options are the dependencies that only some subjects have. Only Connected is required.
 type Options struct {
 	Driver ops.Driver
 	Rows   metaapi.Rows
@@ -40,6 +40,8 @@ type Options struct {
 	Outages       *outage.Watch
 	Machines      ops.Machines
 	Notify        *notify.Sender
+	// Connected reports whether this process is connected to NATS.
+	Connected func() bool
 }
 
 // Plane holds the use cases by subject.
@@ -81,13 +83,13 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Buckets = buckets.New(c, o.Rows, o.ACLs, p.Notifications, p.Remotes)
 	p.Layouts = &layouts.Ops{Cluster: c, Driver: o.Driver, Members: o.Machines}
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
-	p.Problems = &problems.Ops{Cluster: c, Outages: o.Outages, Layouts: p.Layouts, Machines: p.Machines}
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
 	p.Objects = &inspect.Objects{Store: c.Store, Mirror: c.Mirror, Rows: o.Rows, Now: c.Now, Log: c.Log}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),
 		Now: c.DataTime, Confirm: c.ConfirmedTime,
 	}
+	p.Problems = &problems.Ops{Cluster: c, Outages: o.Outages, Layouts: p.Layouts, Machines: p.Machines, BackupStatus: p.Backups.Status, Connected: o.Connected}
 	return p
 }
 

@@ -7,6 +7,7 @@ func backupStatusOperations() []operation {
 	return []operation{
 		write("RecordBackup", tagBackup, "Records the outcome of a backup; hangar backup calls it after each run. An extension.",
 			func(c call, in adminv2.BackupReport) (nothing, error) {
+				defer c.s.ops.Problems.RefreshBackups(c.ctx)
 				return nothing{}, c.s.ops.Backups.Record(c.ctx, in)
 			}),
 		read("GetBackupStatus", tagBackup, "The time and result of the latest backup, and of the latest complete one. An extension.",

@@ -20,7 +20,7 @@ import (
 
 func getClusterHealth(c call) (adminv2.ClusterHealth, error) {
 	h, overview, err := c.s.ops.Problems.Examine(c.ctx)
-	h.Reasons, h.Warnings = wire.NonNil(h.Reasons), wire.NonNil(append(h.Warnings, overview.Warnings()...))
+	h.Warnings = append(h.Warnings, overview.Warnings()...)
 	return h.ClusterHealth, err
 }
 
@@ -29,7 +29,7 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	if err != nil {
 		return adminv2.ClusterStatus{}, err
 	}
-	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Warnings: wire.NonNil(append(h.Wrong, h.Warnings...))}
+	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Problems: h.Problems, Warnings: h.Findings(false)}
 	heard := map[object.NodeID]bool{}
 	for _, n := range c.s.ops.Nodes() {
 		heard[n.ID] = true

@@ -2,9 +2,11 @@ package httpapi
 
 import "hangar.example/hangar.git/shared/cluster/adminv2"
 
-// eventOperations returns the operations for the targets of event notifications.
+// eventOperations returns the operations for the targets of event notifications and alerts.
 func eventOperations() []operation {
 	return []operation{
+		write("SendTestAlert", tagCluster, "Sends a test message to the alert destinations of this process, and a heartbeat. An extension.",
+			func(c call, _ nothing) ([]adminv2.AlertDelivery, error) { return c.s.alerts.Test(c.ctx) }),
 		read("ListEventRoutes", tagCluster, "Which programs are to hear of changes in buckets, and what they have yet to take. An extension.", listEventRoutes),
 		auditBody(write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent)),
 		auditBody(write("DropEvents", tagCluster, "Throws away events that wait for a target, which then never hears of them. An extension.", dropEvents)),

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
 	"hangar.example/hangar.git/services/admin/internal/ops/opstest"
@@ -21,9 +22,9 @@ import (
 // serve runs the API on a real control store and returns its address.
 func serve(f testing.TB) string {
 	ctx, stop := context.WithCancel(context.Background())
-	c, _ := opstest.New(f)
-	o := controlplane.New(c, controlplane.Options{Rows: metatest.NewRows()})
-	api := httpapi.New(httpapi.Options{Ops: o, Day: reports.NewRecorder(o.Reports, ""), AdminToken: "t", Log: c.Log})
+	c, conn := opstest.New(f)
+	o := controlplane.New(c, controlplane.Options{Rows: metatest.NewRows(), Connected: conn.NATS().IsConnected})
+	api := httpapi.New(httpapi.Options{Ops: o, Alerts: new(alerts.Sender), Day: reports.NewRecorder(o.Reports, ""), AdminToken: "t", Log: c.Log})
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		f.Fatal(err)

@@ -22,9 +22,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
-	"hangar.example/hangar.git/services/admin/internal/ops/problems"
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -59,6 +59,8 @@ type Options struct {
 	Ops *controlplane.Plane
 	// Day remembers the last day; required.
 	Day *reports.Recorder
+	// Alerts sends test alerts; required.
+	Alerts *alerts.Sender
 	// Auditor records changes; nil: nobody does. Proxies are believed about who asks.
 	Auditor *auditor.Auditor
 	Proxies config.Networks
@@ -83,6 +85,7 @@ type Server struct {
 	app          *fiber.App
 	ops          *controlplane.Plane
 	day          *reports.Recorder
+	alerts       *alerts.Sender
 	auditor      *auditor.Auditor
 	proxies      config.Networks
 	adminToken   [32]byte // SHA-256, so that comparing leaks no length
@@ -102,7 +105,7 @@ type Server struct {
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
-	s := &Server{ops: o.Ops, day: o.Day, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), sessionKey: deriveSessionKey(o.AdminToken), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: o.Log}
+	s := &Server{ops: o.Ops, day: o.Day, alerts: o.Alerts, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), sessionKey: deriveSessionKey(o.AdminToken), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: o.Log}
 	if s.log == nil {
 		s.log = slog.Default()
 	}
@@ -182,45 +185,6 @@ func fromAnywhere(c *fiber.Ctx) error {
 	c.Set(fiber.HeaderAccessControlAllowHeaders, "authorization,content-type")
 	c.Status(http.StatusOK)
 	return nil
-}
-
-// health answers without a token: load balancers ask it.
-func (s *Server) health(c *fiber.Ctx) error {
-	s.ops.Look(c.UserContext())
-	h := s.healthFor(c)
-	c.Set(fiber.HeaderContentType, "text/plain; charset=utf-8")
-	c.Set(fiber.HeaderCacheControl, "no-store")
-	if s.checks != nil {
-		if r := s.checks.Check(c.UserContext()); !r.Serves() {
-			return c.Status(http.StatusServiceUnavailable).SendString(failing(r))
-		}
-	}
-	switch {
-	case h.Status == problems.Healthy:
-		return c.SendString("Hangar is fully operational\n" + lines(h.Warnings))
-	case h.Status == problems.Degraded && len(h.Wrong) > 0:
-		return c.SendString("Hangar serves requests, but something is wrong\n" + lines(append(h.Wrong, h.Warnings...)))
-	case h.Status == problems.Degraded:
-		return c.SendString("Hangar serves requests, but some storage nodes are down or take no writes: see /v2/GetClusterHealth\n")
-	case h.Readable: // a balancer that turned away would take reads away too
-		return c.SendString(readOnly(h.Reasons))
-	default:
-		return c.Status(http.StatusServiceUnavailable).SendString("Hangar cannot serve all requests: see /v2/GetClusterHealth\n")
-	}
-}
-
-// readOnly says why writes are refused, a line for each reason.
-func readOnly(reasons []string) string {
-	return "Hangar serves reads and refuses writes\n" + lines(reasons)
-}
-
-// lines puts each text on a line.
-func lines(texts []string) string {
-	var out strings.Builder
-	for _, t := range texts {
-		out.WriteString(t + "\n")
-	}
-	return out.String()
 }
 
 // failing names the checks that failed, a line each.

@@ -7,18 +7,22 @@ import { safer } from './safety.js';
 
 const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: everything is served, but the cluster needs care'], unavailable: ['bad', 'Unavailable: some requests fail'] };
 
-// advice words what is wrong so that somebody can act on it.
-function advice(health, status) {
-  const all = [...(health.reasons || []), ...(health.warnings || [])];
-  for (const n of status.overview ? [] : status.nodes) { // for joined machines, the warnings have the advice
-    if (!n.isUp && n.role) all.push(`${n.service} on ${n.hostname || n.id.slice(0, 16)} ${n.lastSeenSecsAgo === null ? 'has not been heard of' : 'was last heard of ' + ago(Date.now() - 1000 * n.lastSeenSecsAgo)}: start the node again, or remove the node from the layout.`);
-  }
-  return [...new Set(all)];
+// advice lists the problems, followed by the advice for joined machines.
+function advice({ problems = [], reasons, warnings }) {
+  return [
+    ...problems.map((p) => [el('strong', {}, p.name), ` (${p.severity}, began ${ago(p.since)})`, p.message.split('\n').map((line) => el('div', { class: 'wrap' }, line)), el('div', { class: 'small' }, 'Next step: ' + p.nextStep)]),
+    ...[...reasons, ...warnings].filter((text) => !problems.some((p) => p.message.includes(text)))];
 }
 
-function banner(health, status) {
-  const [tone, text] = health.status === 'healthy' && health.warnings?.length ? ['warn', 'Healthy, with warnings'] : states[health.status] || ['warn', health.status];
-  const todo = advice(health, status);
+function headline(health) {
+  if (health.status === 'unavailable' && health.readable) return ['bad', 'Read-only: writes are refused'];
+  if (health.problems?.some((p) => p.severity === 'critical')) return states.unavailable;
+  return health.status === 'healthy' && health.warnings.length ? ['warn', 'Healthy, with warnings'] : states[health.status];
+}
+
+function banner(health) {
+  const [tone, text] = headline(health);
+  const todo = advice(health);
   return el('div', { class: 'banner ' + tone }, icon(tone), el('div', {}, el('p', {}, el('strong', {}, text)),
     todo.length > 0 ? el('ul', {}, todo.slice(0, 12).map((t) => el('li', {}, t)), todo.length > 12 && el('li', {}, `and ${count(todo.length - 12)} more`))
       : el('p', { class: 'dim small' }, `${plural(health.connectedNodes, 'node')} up, and every copy is where it belongs.`)));
@@ -117,7 +121,7 @@ export default async function overview(place) {
   };
   const draw = async () => {
     const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
-    redraw(head, banner(health, status), layout && safer(layout));
+    redraw(head, banner(health), layout && safer(layout));
     if (status.nodes.length) redraw(body, el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p]))));
   };
   const measure = async () => {

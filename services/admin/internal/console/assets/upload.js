@@ -6,6 +6,7 @@ import { sum } from './crc.js';
 const partBytes = 16 * 1024 * 1024;
 const atOnce = 3; // files, and parts of one
 const patience = 20; // attempts; the last ones come half a minute apart
+const permanent = [501, 507]; // server errors that a retry does not fix: not implemented, disk full
 
 // dropped lists the files in what was dropped, folders with all that is in them.
 export async function dropped(transfer) {
@@ -39,8 +40,8 @@ async function steadily(what, signal, lost) {
     try {
       return await what();
     } catch (e) {
-      if (signal.aborted || e.status >= 400 && e.status < 500 || attempt === patience) throw e;
-      lost?.();
+      if (signal.aborted || e.status >= 400 && e.status < 500 || permanent.includes(e.status) || attempt === patience) throw e;
+      lost?.(e);
       await wait(Math.min(30000, 500 * 2 ** attempt));
     }
   }
@@ -62,7 +63,7 @@ async function put(ask, body, type, told, signal) {
     r.onabort = () => reject(new Failure('Stopped.', 0));
     signal.addEventListener('abort', () => r.abort(), { once: true });
     r.send(body);
-  }), signal, () => told(0, true));
+  }), signal, (e) => told(0, e));
 }
 
 // A large upload that has begun is remembered by what tells the file apart. There is no
@@ -158,7 +159,7 @@ export async function upload(bucket, prefix, files) {
         const sent = done + [...under.values()].reduce((a, b) => a + b, 0);
         const left = (total - sent) * (Date.now() - began) / Math.max(sent, 1) / 1000;
         bar.value = sent;
-        fill(what, cut ? 'The connection was lost. Retrying…' : path);
+        fill(what, cut ? `${cut.status ? cut.message : 'The connection was lost.'} Retrying…` : path);
         fill(far, `${bytes(sent)} of ${bytes(total)}${sent > 0 && left > 5 ? ', ' + span(left) + ' left' : ''}`);
       };
       told(0);

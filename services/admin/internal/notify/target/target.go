@@ -1,6 +1,6 @@
 // Package target contains the clients that deliver events and audit entries to webhooks, NATS,
-// Kafka, AMQP, MQTT and Redis. A message counts as delivered only after the receiver has
-// acknowledged it. Connections are opened on first use.
+// Kafka, AMQP, MQTT and Redis, and alerts to mail servers and ntfy. A message counts as delivered
+// only after the receiver has acknowledged it. Connections are opened on first use.
 package target
 
 import (
@@ -14,13 +14,16 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// Message is an event or an audit entry, or a batch of either.
+// Message is an event or an audit entry, a batch of either, or an alert.
 type Message struct {
 	// Key is BUCKET/OBJECT for a single event. Kafka uses the key to select the partition.
 	Key string
 	// Body is a JSON document, or newline-delimited JSON if Lines is set.
 	Body  []byte
 	Lines bool
+	// Title, Text and Urgent are the form of an alert for mail and ntfy.
+	Title, Text string
+	Urgent      bool
 }
 
 // Target is a destination for messages. It is safe for concurrent use.
@@ -78,7 +81,7 @@ func Parse(text string) (map[setting.Target]Target, error) {
 		if name = strings.TrimSpace(name); name == "" || strings.ContainsAny(name, ": /") {
 			return nil, errors.New("a target is written NAME=ADDRESS, such as orders=https://example.org/hook")
 		}
-		kind, made, err := open(strings.TrimSpace(rest))
+		kind, made, err := open(strings.TrimSpace(rest), schemes, "http://, nats://, kafka://, amqp://, mqtt:// or redis://")
 		if err != nil {
 			return nil, fmt.Errorf("target %.100s: %w", name, err)
 		}
@@ -94,8 +97,8 @@ func Parse(text string) (map[setting.Target]Target, error) {
 	return all, nil
 }
 
-// open creates a target from its address and optional secret.
-func open(text string) (kind string, t Target, err error) {
+// open creates a target from its address and optional secret. The hint lists the schemes.
+func open(text string, schemes map[string]scheme, hint string) (kind string, t Target, err error) {
 	text, secret, _ := strings.Cut(text, " ")
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {
@@ -103,7 +106,7 @@ func open(text string) (kind string, t Target, err error) {
 	}
 	s, ok := schemes[u.Scheme]
 	if !ok {
-		return "", nil, fmt.Errorf("addresses begin with http://, nats://, kafka://, amqp://, mqtt:// or redis://, not %.20s://", u.Scheme)
+		return "", nil, fmt.Errorf("addresses begin with %s, not %.20s://", hint, u.Scheme)
 	}
 	a, err := newAddress(u, s, strings.TrimSpace(secret))
 	if err != nil {

@@ -79,7 +79,7 @@ func TestWebhooks(t *testing.T) {
 // parseTarget returns the target for an address, as an operator would configure it.
 func parseTarget(t *testing.T, address string) Target {
 	t.Helper()
-	_, made, err := open(address)
+	_, made, err := open(address, schemes, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,21 +19,35 @@ import (
 // maxBatch is the maximum number of events in one request.
 const maxBatch = 1000
 
-// webhook is a Target that sends messages as HTTP POST requests.
+// webhook is a Target that sends messages as HTTP requests.
 type webhook struct {
-	address, authorization string
+	method, address, authorization string
+	encode                         encoder
 	// signingKey is empty if requests are not signed.
 	signingKey []byte
 	batch      int
 	client     *http.Client
 }
 
+// encoder returns the request body for a message, and sets the headers that describe it.
+type encoder func(Message, http.Header) []byte
+
 func newWebhook(a *address) (Target, error) {
+	return newHTTP(a, http.MethodPost, func(m Message, h http.Header) []byte {
+		h.Set("Content-Type", "application/json")
+		if m.Lines {
+			h.Set("Content-Type", "application/x-ndjson")
+		}
+		return m.Body
+	})
+}
+
+func newHTTP(a *address, method string, encode encoder) (Target, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost, transport.TLSClientConfig = AtOnce, a.tls
 	endpoint := *a.URL
 	endpoint.Fragment, endpoint.RawFragment = "", ""
-	w := &webhook{address: endpoint.String(), authorization: a.secret, batch: a.number("batch", 1, maxBatch), client: &http.Client{
+	w := &webhook{method: method, encode: encode, address: endpoint.String(), authorization: a.secret, batch: a.number("batch", 1, maxBatch), client: &http.Client{
 		Transport: transport, Timeout: sendTimeout,
 		// Do not follow redirects: events must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -66,20 +80,19 @@ func (w *webhook) sign(h http.Header, body []byte, now time.Time) {
 
 // Send implements Target.
 func (w *webhook) Send(ctx context.Context, m Message) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, w.address, bytes.NewReader(m.Body))
+	header := http.Header{}
+	body := w.encode(m, header)
+	r, err := http.NewRequestWithContext(ctx, w.method, w.address, bytes.NewReader(body))
 	if err != nil {
 		return errors.New("the address is not a URL")
 	}
-	r.Header.Set("Content-Type", "application/json")
-	if m.Lines {
-		r.Header.Set("Content-Type", "application/x-ndjson")
-	}
+	r.Header = header
 	r.Header.Set("User-Agent", "Hangar")
 	if w.authorization != "" {
 		r.Header.Set("Authorization", w.authorization)
 	}
 	if len(w.signingKey) > 0 {
-		w.sign(r.Header, m.Body, time.Now())
+		w.sign(r.Header, body, time.Now())
 	}
 	resp, err := w.client.Do(r)
 	if about, ok := errors.AsType[*url.Error](err); ok {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -193,9 +194,9 @@ func (a assessment) offlineAdvice(offline []MachineUse, serves bool) (advice []s
 		case m.Alone > 0:
 			advice = append(advice, fmt.Sprintf("%s is offline and has data that no running machine has: bring it back. If it is gone permanently, see docs/operations/recovery.md.", name))
 		case len(a.filter(func(o MachineUse) bool { return o.Up && o.Name == m.Name })) == 1 && len(a.filter(func(o MachineUse) bool { return o.Name == m.Name })) == 2:
-			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, type: hangar machine remove %s --lost", name, m.Name, name))
+			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, type: hangar machine remove %s --lost", name, m.Name, shell.Quote(name)))
 		default:
-			advice = append(advice, fmt.Sprintf("%s is offline. If it is gone permanently or was wiped, type: hangar machine remove %s --lost", name, name))
+			advice = append(advice, fmt.Sprintf("%s is offline. If it is gone permanently or was wiped, type: hangar machine remove %s --lost", name, shell.Quote(name)))
 		}
 	}
 	return advice
@@ -216,7 +217,7 @@ func (a assessment) emptyDiskAdvice(serves bool) (advice []string) {
 		next := "see docs/operations/recovery.md."
 		if serves && a.layout.Blocks.Witness.IsZero() {
 			next = fmt.Sprintf("type: hangar layout assign %.16s --zone %s --capacity %d && hangar layout remove %.16s && hangar layout apply --wait",
-				empty, r.Zone, r.CapacityBytes, r.Node)
+				empty, shell.Quote(r.Zone), r.CapacityBytes, r.Node)
 		}
 		advice = append(advice, fmt.Sprintf("%s has started with an empty folder %s. If its disk is not mounted, stop Hangar there and mount it. If the disk is lost, %s",
 			a.label(m), r.Service, next))

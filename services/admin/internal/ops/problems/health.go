@@ -1,10 +1,12 @@
-// Package problems assesses the health of the cluster.
+// Package problems keeps the list of current problems. The health and status commands, the console,
+// metrics and alerts are views of that list.
 package problems
 
 import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
@@ -12,8 +14,10 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/outage"
 )
 
@@ -21,9 +25,18 @@ import (
 type Ops struct {
 	*ops.Cluster
 	// Outages detects unreachable zones; nil if there are no other zones.
-	Outages  *outage.Watch
-	Layouts  *layouts.Ops
-	Machines *machines.Ops
+	Outages      *outage.Watch
+	Layouts      *layouts.Ops
+	Machines     *machines.Ops
+	BackupStatus func(context.Context) (adminv2.BackupStatus, error)
+	// Connected reports whether this process is connected to NATS.
+	Connected func() bool
+
+	starts startTimes
+	// backups and overview cache the answers that need a request; nil before the first one.
+	backups    atomic.Pointer[adminv2.BackupStatus]
+	overview   atomic.Pointer[adminv2.Overview]
+	hadGateway atomic.Bool
 }
 
 // The states of a cluster.
@@ -46,69 +59,187 @@ type Health struct {
 	adminv2.ClusterHealth
 	// PartitionsReadable counts the partitions with a quorum of nodes that answer reads.
 	PartitionsReadable int
-	// Wrong is what is wrong although every storage node may be up: see Ops.wrong.
-	Wrong []string
 }
 
-// LookAround has Health know whether other zones answer now.
-func (o *Ops) LookAround(ctx context.Context) { o.Outages.Look(ctx) }
-
-// Health looks at the layout and at which nodes are up. One whose disk takes no
-// writes counts for no quorum: it may answer reads still, but not all requests.
+// Health computes the list of problems from cached information. It sends no requests, so it works
+// during any outage.
 func (o *Ops) Health() Health {
-	v, up, sound, reads := o.View(), map[object.NodeID]bool{}, map[object.NodeID]bool{}, map[object.NodeID]bool{}
-	failing := map[object.NodeID]string{}
-	var h Health
-	h.Wrong = append(o.wrong(), o.unmounted(v.Layout)...)
-	h.Wrong = append(h.Wrong, o.lockedOut()...)
-	out := o.Outages.Now()
-	if out != nil {
-		h.Wrong = append(h.Wrong, out.Report())
+	h := Health{ClusterHealth: adminv2.ClusterHealth{Problems: []adminv2.Problem{}}}
+	v, nodes, out, joined := o.View(), o.Nodes(), o.Outages.Now(), o.overview.Load()
+	control := o.Mirror.Warnings()
+	for _, w := range control {
+		h.add("control-unavailable", "", "%s", w)
 	}
-	known := map[object.NodeID]bool{}
-	for _, n := range o.Fleet.Nodes() {
-		known[n.ID] = true
+	byID := map[object.NodeID]ops.Node{}
+	for _, n := range nodes {
 		if n.Refuses != "" {
-			h.Warnings = append(h.Warnings, fmt.Sprintf("a %s node on %s refuses to start: %s", n.Service, n.Hostname, n.Refuses))
+			h.add("node-not-starting", n.Service+" on "+n.Hostname, "a %s node on %s refuses to start: %s", n.Service, n.Hostname, n.Refuses)
 		}
-		if n.Up && !partitioned(out, n) {
-			h.warn(n)
-			up[n.ID] = true
+		if n.Up = n.Up && !partitioned(out, n); n.Up {
 			h.ConnectedNodes++
-			reads[n.ID] = n.Failing == "" || n.ReadOnly
-			if n.Failing != "" {
-				failing[n.ID] = n.Failing
-			}
+			h.checkProcess(n, v.Cluster.Level, control)
+		}
+		if other := byID[n.ID]; !other.Up || n.Up && n.Failing != "" { // several services may share an id
+			byID[n.ID] = n
 		}
 	}
-	for id := range up {
-		sound[id] = failing[id] == ""
+	h.KnownNodes = len(byID)
+	h.checkStorage(v.Layout, byID)
+	o.checkGateways(&h, nodes)
+	h.checkBackups(o.backups.Load(), o.Now())
+	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
+		h.add("disk-space", "witness", "%s", w)
 	}
-	h.Status = Unavailable
-	if v.Layout != nil {
-		for _, r := range v.Layout.Roles {
-			known[r.Node] = true
-			h.StorageNodes++
-			if up[r.Node] {
-				h.StorageNodesUp++
-			}
-			if sound[r.Node] {
-				h.StorageNodesOK++
-			}
+	// Joined machines know whether a machine is offline, removed or wiped. Other clusters infer it.
+	switch {
+	case o.Machines.Joined():
+		if joined != nil && !joined.Serves {
+			h.add("machines-offline", "", "%s", joined.Summary)
 		}
-		h.Changing = v.Layout.Joint()
-		if v.Layout.Meta.Epoch > 0 && v.Layout.Blocks.Epoch > 0 {
-			h.Partitions = max(len(v.Layout.Meta.Assign), len(v.Layout.Blocks.Assign))
+	case !o.Connected():
+		h.add("nats-unreachable", "", "this admin process is not connected to NATS, so the state of other nodes is unknown")
+		fallthrough
+	default:
+		if out != nil {
+			h.add("zone-unreachable", "", "%s", out.Report())
 		}
 	}
-	h.KnownNodes = len(known)
+	if joined == nil || !slices.ContainsFunc(joined.Machines, func(m adminv2.Machine) bool { return !m.Up }) {
+		for _, w := range o.unmounted(v.Layout) {
+			h.add("disk-unmounted", "", "%s", w)
+		}
+	}
+	h.summarize()
+	o.starts.assign(h.Problems, o.Now())
+	return h
+}
+
+// subjectOf identifies a process across restarts. Only storage nodes keep their ids.
+func subjectOf(n ops.Node) string {
+	if slices.Contains(ops.StorageServices, n.Service) {
+		return fmt.Sprintf("%s node %.16s", n.Service, n.ID)
+	}
+	return n.Hostname
+}
+
+// checkProcess adds the problems of a running process, except for the warnings in skip.
+func (h *Health) checkProcess(n ops.Node, level feature.Level, skip []string) {
+	if n.Twin != "" {
+		h.add("node-duplicate", subjectOf(n), "%s node %s runs twice, as process %d on %s in %s and as %s: one has a copy of the other's directory, stop it",
+			n.Service, n.ID, n.PID, n.Hostname, n.Dir, n.Twin)
+	}
+	if n.Level < level {
+		h.add("node-outdated", subjectOf(n), "%s node %s on %s (%s) is too old for feature level %d of the cluster, and may damage data: upgrade it, or stop it",
+			n.Service, n.ID, n.Hostname, n.Version, level)
+	}
+	for i, w := range n.Warnings {
+		_, source := telemetry.CutTopic(w) // releases before 1.1 announce no sources
+		if i < len(n.WarningSources) {
+			source = n.WarningSources[i]
+		}
+		name, subject := nameOfSource(source), subjectOf(n)
+		if kinds[name].clusterWide {
+			subject = ""
+		}
+		if !slices.Contains(skip, w) {
+			h.add(name, subject, "%s on %s: %s", n.Service, n.Hostname, w)
+		}
+	}
+}
+
+// A disk is nearly full when its free space is below both 1/lowSpaceShare of its size and
+// lowSpaceBytes.
+const (
+	lowSpaceShare = 20
+	lowSpaceBytes = 50 << 30
+)
+
+// checkStorage checks the nodes of the layout, and the quorums that they form.
+func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Node) {
+	if l == nil {
+		h.add("no-layout", "", "no layout was applied yet")
+		return
+	}
+	h.Changing, h.StorageNodes = l.Joint(), len(l.Roles)
+	members := map[object.NodeID]string{} // includes nodes that are leaving, which have no role
+	for _, service := range catalog.StorageServices {
+		for _, id := range l.Ring(service).Nodes {
+			members[id] = service
+		}
+	}
+	for _, r := range l.Roles {
+		members[r.Node] = r.Service
+		switch n, known := nodes[r.Node]; {
+		case !known:
+			h.KnownNodes++
+		case n.Up && n.Failing == "":
+			h.StorageNodesOK++
+			fallthrough
+		case n.Up:
+			h.StorageNodesUp++
+		}
+	}
+	readable, writable := map[object.NodeID]bool{}, map[object.NodeID]bool{}
+	for id, service := range members {
+		n := nodes[id]
+		n.ID, n.Service = id, service
+		readable[id], writable[id] = n.Up && (n.Failing == "" || n.ReadOnly), n.Up && n.Failing == ""
+		h.checkStorageNode(n, l)
+	}
+	h.checkQuorums(l, readable, writable)
+}
+
+func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout) {
+	switch {
+	case !n.Up:
+		h.add("node-down", subjectOf(n), "%s node %s %s", n.Service, n.ID, describeDown(n, l))
+		return
+	case n.Failing != "":
+		h.add("node-unwritable", subjectOf(n), "%s node %s takes no writes: %s", n.Service, n.ID, n.Failing)
+	}
+	if n.AvailableBytes < min(n.TotalBytes/lowSpaceShare, lowSpaceBytes) {
+		h.add("disk-space", subjectOf(n), "the %s node on %s has less than %d %% of its disk space left", n.Service, n.Hostname, 100/lowSpaceShare)
+	}
+	for _, d := range n.Directories {
+		if d.State == "failing" {
+			h.add("disk-failing", subjectOf(n), "the disk at %s on %s has failed", d.Path, n.Hostname)
+		}
+	}
+}
+
+// describeDown says where a node that is down was, and what its duty in the layout is.
+func describeDown(n ops.Node, l *catalog.Layout) string {
+	text := "is down"
+	switch ring := l.Ring(n.Service); {
+	case !slices.Contains(ring.Nodes, n.ID):
+		text += " and holds nothing"
+	case ring.Joint() && !layouts.Holds(ring.Next, ring.Nodes, n.ID):
+		text += " and leaving"
+	case !layouts.Holds(ring.Assign, ring.Nodes, n.ID):
+		text += " and joining"
+	}
+	if n.Hostname != "" {
+		text += ", last seen on " + n.Hostname
+	}
+	if i := slices.IndexFunc(l.Roles, func(r catalog.Role) bool { return r.Node == n.ID }); i >= 0 {
+		text += " (zone " + l.Roles[i].Zone + ")"
+	}
+	return text
+}
+
+func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.NodeID]bool) {
+	if l.Meta.Epoch == 0 || l.Blocks.Epoch == 0 {
+		h.add("no-layout", "", "the layout needs both metadata and block nodes")
+		return
+	}
+	h.Partitions = max(len(l.Meta.Assign), len(l.Blocks.Assign))
 	for p := range h.Partitions {
-		m := layout.Partition(p * len(v.Layout.Meta.Assign) / h.Partitions)
-		b := layout.Partition(p * len(v.Layout.Blocks.Assign) / h.Partitions)
-		quorumM, allM := layouts.Reach(&v.Layout.Meta, m, sound)
-		quorumB, allB := layouts.Reach(&v.Layout.Blocks, b, sound)
-		readM, _ := layouts.Reach(&v.Layout.Meta, m, reads)
-		readB, _ := layouts.Reach(&v.Layout.Blocks, b, reads)
+		m := layout.Partition(p * len(l.Meta.Assign) / h.Partitions)
+		b := layout.Partition(p * len(l.Blocks.Assign) / h.Partitions)
+		quorumM, allM := layouts.Reach(&l.Meta, m, writable)
+		quorumB, allB := layouts.Reach(&l.Blocks, b, writable)
+		readM, _ := layouts.Reach(&l.Meta, m, readable)
+		readB, _ := layouts.Reach(&l.Blocks, b, readable)
 		if readM && readB {
 			h.PartitionsReadable++
 		}
@@ -120,104 +251,33 @@ func (o *Ops) Health() Health {
 		}
 	}
 	h.Readable = h.Partitions > 0 && h.PartitionsReadable == h.Partitions
-	switch {
-	case h.Partitions == 0 || h.PartitionsQuorum < h.Partitions:
-	case h.StorageNodesOK == h.StorageNodes && h.PartitionsAllOK == h.Partitions:
-		h.Status = Healthy
-	default:
-		h.Status = Degraded
-	}
-	h.explain(v.Layout, up)
-	h.Warnings = append(h.Warnings, o.Layouts.WitnessWarnings(v.Layout)...)
-	h.Reasons = append(h.Reasons, h.Wrong...)
-	if len(h.Wrong) > 0 && h.Status == Healthy {
-		h.Status = Degraded
-	}
-	h.Reasons = append(h.Reasons, failures(v.Layout, failing)...)
-	return h
-}
-
-// warn takes what a node warns of, but for what is wrong everywhere.
-func (h *Health) warn(n ops.Node) {
-	for _, w := range n.Warnings {
-		if slices.Contains(h.Wrong, w) {
-			continue
-		}
-		h.Warnings = append(h.Warnings, fmt.Sprintf("%s on %s: %s", n.Service, n.Hostname, w))
-	}
-}
-
-// explain finds the reasons for a state that is not healthy.
-func (h *Health) explain(l *catalog.Layout, up map[object.NodeID]bool) {
-	if l == nil {
-		h.Reasons = append(h.Reasons, "no layout was applied yet")
-		return
-	}
 	if n := h.Partitions - h.PartitionsReadable; n > 0 {
-		h.Reasons = append(h.Reasons, fmt.Sprintf("%d of %d partitions have no quorum", n, h.Partitions))
+		h.add("no-quorum", "", "%d of %d partitions have no quorum", n, h.Partitions)
 	}
 	if n := h.PartitionsReadable - h.PartitionsQuorum; n > 0 {
-		h.Reasons = append(h.Reasons, fmt.Sprintf("%d of %d partitions can be read, but take no writes", n, h.Partitions))
-	}
-	for _, s := range catalog.StorageServices {
-		ring := l.Ring(s)
-		for _, n := range ring.Nodes {
-			if up[n] {
-				continue
-			}
-			what := "is down"
-			if ring.Joint() && !layouts.Holds(ring.Next, ring.Nodes, n) {
-				what = "is down and leaving"
-			} else if !layouts.Holds(ring.Assign, ring.Nodes, n) {
-				what = "is down and joining"
-			}
-			h.Reasons = append(h.Reasons, fmt.Sprintf("%s node %s %s", s, n, what))
-		}
-		for _, r := range l.Roles { // those with a role and no partitions
-			if r.Service == s && !up[r.Node] && !slices.Contains(ring.Nodes, r.Node) {
-				h.Reasons = append(h.Reasons, fmt.Sprintf("%s node %s is down and holds nothing", s, r.Node))
-			}
-		}
+		h.add("read-only", "", "%d of %d partitions can be read, but take no writes", n, h.Partitions)
 	}
 }
 
-// wrong says why the control state is not followed, which node runs twice, and which is
-// too old for the cluster.
-func (o *Ops) wrong() (reasons []string) {
-	reasons = o.Mirror.Warnings()
-	for _, n := range o.Fleet.Nodes() {
-		if n.Up && n.Twin != "" {
-			reasons = append(reasons, fmt.Sprintf("%s node %s runs twice, as process %d on %s in %s and as %s: one has a copy of the other's directory, stop it",
-				n.Service, n.ID, n.PID, n.Hostname, n.Dir, n.Twin))
-		}
-		if l := o.View().Cluster.Level; n.Up && n.Level < l {
-			reasons = append(reasons, fmt.Sprintf("%s node %s on %s (%s) is too old for feature level %d of the cluster, and may damage data: upgrade it, or stop it",
-				n.Service, n.ID, n.Hostname, n.Version, l))
-		}
-	}
-	return reasons
-}
-
-// lockedOut reports a cluster in which no running gateway has a root key of the keyring. Such a
-// cluster refuses every client.
-func (o *Ops) lockedOut() []string {
-	ring := o.View().Seals()
-	if !ring.Begun() {
-		return nil
-	}
-	gateways := 0
-	for _, n := range o.Fleet.Nodes() {
-		if !n.Up || n.Service != "gateway" {
+// checkGateways reports a cluster in which no gateway can serve clients. A new cluster, whose first
+// gateway has yet to start, is not reported.
+func (o *Ops) checkGateways(h *Health, nodes []ops.Node) {
+	ring, running := o.View().Seals(), false
+	for _, n := range nodes {
+		if !n.Up || n.Service != ops.ServiceGateway {
 			continue
 		}
-		if gateways++; slices.ContainsFunc(ring.Roots(), func(id sealkey.ID) bool { return slices.Contains(n.Seals, id.String()) }) {
-			return nil
+		running = true
+		o.hadGateway.Store(true)
+		if !ring.Begun() || slices.ContainsFunc(ring.Roots(), func(id sealkey.ID) bool { return slices.Contains(n.Seals, id.String()) }) {
+			return
 		}
 	}
-	if gateways == 0 {
-		return nil
+	if running {
+		h.add("no-root-key", "", "no gateway has a root key of this cluster, so every client is refused: add the key to HANGAR_SEAL_KEY")
+	} else if o.hadGateway.Load() {
+		h.add("no-gateway", "", "no gateway is running, so clients cannot connect")
 	}
-	return []string{"no gateway has a root key of this cluster, so every client is refused: add the key to HANGAR_SEAL_KEY"}
 }
 
 // unmounted says which storage node may have begun anew in the folder of one that is
@@ -247,42 +307,4 @@ func (o *Ops) unmounted(l *catalog.Layout) (reasons []string) {
 		}
 	}
 	return reasons
-}
-
-// failures words what nodes say of their disks.
-func failures(l *catalog.Layout, failing map[object.NodeID]string) (reasons []string) {
-	if l == nil {
-		return nil
-	}
-	for _, r := range l.Roles {
-		if why := failing[r.Node]; why != "" {
-			reasons = append(reasons, fmt.Sprintf("%s node %s takes no writes: %s", r.Service, r.Node, why))
-		}
-	}
-	return reasons
-}
-
-// Examine returns the current Health and, for a cluster of joined machines, the Overview.
-func (o *Ops) Examine(ctx context.Context) (Health, *machines.Overview, error) {
-	o.LookAround(ctx)
-	if !o.Machines.Joined() {
-		return o.Health(), nil, nil
-	}
-	v, err := o.Machines.Overview(ctx)
-	if err != nil {
-		return Health{}, nil, err
-	}
-	// Drop the messages about unreachable zones and unmounted disks, which are guesses. The overview
-	// knows whether a machine is offline, removed or wiped.
-	h := o.Health()
-	var guesses []string
-	if out := o.Outages.Now(); out != nil {
-		guesses = append(guesses, out.Report())
-	}
-	if slices.ContainsFunc(v.Machines, func(m adminv2.Machine) bool { return !m.Up }) {
-		guesses = append(guesses, o.unmounted(o.View().Layout)...)
-	}
-	isGuess := func(text string) bool { return slices.Contains(guesses, text) }
-	h.Wrong, h.Reasons = slices.DeleteFunc(h.Wrong, isGuess), slices.DeleteFunc(h.Reasons, isGuess)
-	return h, v, nil
 }

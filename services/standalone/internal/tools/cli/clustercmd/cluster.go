@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/runtime/process"
 )
 
 // nodeState says whether the node is heard of.
@@ -104,7 +103,7 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 	}
 	p.Table(t)
 	p.Line()
-	printFailing(p, s.Nodes)
+	printFailing(p, s)
 	printTransports(p, s.Nodes)
 	p.Line("Layout version ", s.LayoutVersion)
 	if s.FeatureLevel > 0 { // the Admin API may be of an earlier version
@@ -128,10 +127,10 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 	}
 }
 
-// printFailing says why nodes take no writes.
-func printFailing(p *terminal.Page, nodes []adminv2.NodeStatus) {
-	for _, n := range nodes {
-		if n.IsUp && n.Failing != "" {
+// printFailing says why nodes take no writes, unless the list of problems does.
+func printFailing(p *terminal.Page, s adminv2.ClusterStatus) {
+	for _, n := range s.Nodes {
+		if !listed(s.Problems, n.Failing) && n.IsUp && n.Failing != "" {
 			p.Line(terminal.Bad(n.Service+" node "+command.ShortID(n.ID)+" takes no writes"), ": ", n.Failing)
 		}
 	}
@@ -148,9 +147,7 @@ func printNotes(p *terminal.Page, s adminv2.ClusterStatus) {
 	if s.Change != nil {
 		printChange(p, s.Change, time.Since(s.Change.StartedAt) > heldAfter)
 	}
-	for _, w := range s.Warnings {
-		p.Line(terminal.Warn("Warning: " + w))
-	}
+	printProblems(p, s.Problems, s.Warnings)
 }
 
 // duty says what a node is needed for.
@@ -160,56 +157,6 @@ func duty(d string) terminal.Cell {
 		return terminal.Warn(d)
 	}
 	return terminal.Faint(d)
-}
-
-func healthCommand(c *command.CLI) *cobra.Command {
-	return &cobra.Command{
-		Use: "health [URL]", GroupID: "cluster", Short: "Check whether all data can be read and written", Args: cobra.MaximumNArgs(1),
-		Long: `Check whether all data can be read and written. Given the URL of a process's /health
-endpoint, check only that process and fail unless it is healthy, as a container
-health check needs.`,
-		Example: "  hangar health\n  hangar health http://127.0.0.1:3905/health",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return process.AskHealth(cmd.Context(), args[0])
-			}
-			return command.ShowGet(c, cmd, "GetClusterHealth", nil, printHealth)
-		},
-	}
-}
-
-func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
-	of := func(n, all int) terminal.Cell {
-		text := fmt.Sprintf("%d of %d", n, all)
-		if n < all {
-			return terminal.Bad(text)
-		}
-		return terminal.Good(text)
-	}
-	status := terminal.Bad(h.Status)
-	switch {
-	case h.Status == "healthy":
-		status = terminal.Good(h.Status)
-	case h.Status == "degraded":
-		status = terminal.Warn(h.Status)
-	case h.Readable:
-		status = terminal.Bad("read-only")
-	}
-	t := terminal.NewTable()
-	t.Row("Status", status)
-	t.Row("Storage nodes up", of(h.StorageNodesUp, h.StorageNodes))
-	t.Row("Partitions that take writes", of(h.PartitionsQuorum, h.Partitions))
-	t.Row("Writes reach all copies", of(h.PartitionsAllOK, h.Partitions))
-	if h.Changing {
-		t.Row("Layout", terminal.Warn("changing, see: hangar layout watch"))
-	}
-	for _, r := range h.Reasons {
-		t.Row("Reason", terminal.Warn(r))
-	}
-	for _, w := range h.Warnings {
-		t.Row("Warning", terminal.Warn(w))
-	}
-	p.Table(t)
 }
 
 func nodeCommand(c *command.CLI) *cobra.Command {

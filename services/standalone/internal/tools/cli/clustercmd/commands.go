@@ -12,7 +12,7 @@ import (
 func Commands(c *command.CLI) []*cobra.Command {
 	return []*cobra.Command{
 		statusCommand(c), healthCommand(c), statsCommand(c), nodeCommand(c), machineCommand(c), layoutCommand(c), zoneCommand(c),
-		workerCommand(c), blockCommand(c), repairCommand(c),
+		workerCommand(c), blockCommand(c), repairCommand(c), alertCommand(c),
 	}
 }
 

@@ -51,7 +51,7 @@ func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
 	p.Table(t)
 	p.Line()
 	printOverview(p, s.Overview)
-	printFailing(p, s.Nodes)
+	printFailing(p, s)
 	printNotes(p, s)
 }
 

@@ -1,0 +1,216 @@
+// Package alerts notifies the operator when a problem begins and ends, and sends heartbeats. Sending
+// needs neither a quorum nor a writable disk: all state is in memory, and is saved only to avoid
+// repeating messages after a restart.
+package alerts
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+const (
+	maxCheckInterval  = 5 * time.Second
+	heartbeatInterval = time.Minute
+	// deliveryTimeout is shorter than the timeout of an Admin API request.
+	deliveryTimeout = 25 * time.Second
+)
+
+// Config holds the operator's settings.
+type Config struct {
+	URL       string        `env:"HANGAR_ALERT_URL" file:"true" desc:"Where to send a message when a problem begins and ends: smtp://USER:PASSWORD@HOST?to=ADDRESS, ntfy://HOST/TOPIC or the URL of a webhook. Separate several with semicolons or lines"`
+	Delay     time.Duration `env:"HANGAR_ALERT_DELAY" envDefault:"1m" desc:"How long a problem must last before it is reported, and be absent before it counts as resolved"`
+	Heartbeat string        `env:"HANGAR_HEARTBEAT_URL" file:"true" desc:"URL that is requested every minute, so that an outside service can detect that this machine is down"`
+}
+
+// destination is a recipient of alerts or heartbeats.
+type destination struct {
+	target target.Target
+	// name and id identify the destination without revealing the secrets in its URL.
+	name, id string
+	// failure is the error of the last delivery; nil if it succeeded.
+	failure atomic.Pointer[error]
+}
+
+func newDestination(text string, parse func(string) (target.Target, error)) (*destination, error) {
+	text = strings.TrimSpace(text)
+	t, err := parse(text)
+	if err != nil {
+		return nil, err
+	}
+	address, _, _ := strings.Cut(text, " ")
+	u, _ := url.Parse(address) // parse has accepted it
+	u.User = nil
+	sum := sha256.Sum256([]byte(u.String()))
+	return &destination{target: t, name: u.Scheme + "://" + u.Host, id: hex.EncodeToString(sum[:3])}, nil
+}
+
+func (d *destination) deliver(ctx context.Context, m target.Message) error {
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	return d.target.Send(ctx, m)
+}
+
+// recordResult sets or clears the destination's warning.
+func (d *destination) recordResult(err error) { d.failure.Store(&err) }
+
+func (d *destination) lastError() error {
+	if err := d.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Sender sends alerts and heartbeats. It is safe for concurrent use.
+type Sender struct {
+	delay        time.Duration
+	destinations []*destination
+	heartbeat    *destination // may be nil
+}
+
+// New validates the settings. It opens no connection.
+func New(c Config) (_ *Sender, err error) {
+	s := &Sender{delay: c.Delay}
+	for text := range strings.FieldsFuncSeq(c.URL, func(r rune) bool { return r == ';' || r == '\n' }) {
+		if strings.TrimSpace(text) == "" {
+			continue
+		}
+		d, err := newDestination(text, target.ParseAlert)
+		if err != nil {
+			return nil, fmt.Errorf("HANGAR_ALERT_URL: %w", err)
+		}
+		s.destinations = append(s.destinations, d)
+	}
+	if len(s.destinations) > 0 && (c.Delay < time.Second || c.Delay > time.Hour) {
+		return nil, errors.New("HANGAR_ALERT_DELAY must be between 1s and 1h")
+	}
+	if c.Heartbeat != "" {
+		if s.heartbeat, err = newDestination(c.Heartbeat, target.ParseHeartbeat); err != nil {
+			return nil, fmt.Errorf("HANGAR_HEARTBEAT_URL: %w", err)
+		}
+	}
+	return s, nil
+}
+
+// IDs identifies the alert destinations, for the selection of one sending process for each.
+func (s *Sender) IDs() (ids []string) {
+	for _, d := range s.destinations {
+		ids = append(ids, d.id)
+	}
+	return ids
+}
+
+// all returns the destinations of alerts and of the heartbeat.
+func (s *Sender) all() []*destination {
+	if s.heartbeat == nil {
+		return s.destinations
+	}
+	return append(slices.Clip(s.destinations), s.heartbeat)
+}
+
+// Warnings names the destinations to which the last delivery failed.
+func (s *Sender) Warnings() (all []string) {
+	for _, d := range s.all() {
+		if err := d.lastError(); err != nil {
+			all = append(all, fmt.Sprintf("cannot deliver to %s: %v", d.name, err))
+		}
+	}
+	return all
+}
+
+// Test sends a test message to each destination, and a heartbeat. Errors: NotFound if none is set.
+func (s *Sender) Test(ctx context.Context) ([]adminv2.AlertDelivery, error) {
+	results := make([]adminv2.AlertDelivery, len(s.all()))
+	if len(results) == 0 {
+		return nil, fault.New(fault.NotFound, "no alert destination is configured: set HANGAR_ALERT_URL for the server, and restart it")
+	}
+	var wg sync.WaitGroup
+	for i, d := range s.all() {
+		wg.Go(func() {
+			results[i].Destination = d.name
+			if err := d.send(ctx, payload{Title: "Test message", Text: "This is a test. Alerts reach this destination.\n\n"}); err != nil {
+				results[i].Error = err.Error()
+			}
+		})
+	}
+	wg.Wait()
+	return results, nil
+}
+
+// Source is the Sender's view of the cluster.
+type Source struct {
+	// Problems returns the current problems without waiting.
+	Problems func() []adminv2.Problem
+	// Sends refreshes the list of processes, and reports whether this one sends to a destination.
+	Sends func(ctx context.Context, id string) bool
+	// Dir is the data directory; if it is empty, nothing is saved.
+	Dir string
+	Log *slog.Logger
+}
+
+// Run sends until ctx ends. Destinations are independent, so a failing one delays no other.
+func (s *Sender) Run(ctx context.Context, from Source) error {
+	var wg sync.WaitGroup
+	for _, d := range s.destinations {
+		state := newStateFile(from, d.id)
+		wg.Go(func() { state.run(ctx) })
+		wg.Go(func() { s.report(ctx, d, from, state) })
+	}
+	for d := s.heartbeat; d != nil && ctx.Err() == nil; patience.Doze(ctx, heartbeatInterval, nil) {
+		d.recordResult(d.deliver(ctx, target.Message{}))
+	}
+	<-ctx.Done()
+	wg.Wait()
+	for _, d := range s.all() {
+		d.target.Close()
+	}
+	return nil
+}
+
+// report sends the changes of the problem list to one destination. Processes without the lease track
+// the same changes silently, so that they can take over without repeating messages.
+func (s *Sender) report(ctx context.Context, d *destination, from Source, state *stateFile) {
+	defer close(state.updates)
+	t, interval := newTracker(s.delay, state.load(), time.Now()), min(s.delay/4, maxCheckInterval)
+	due := func() (changes, bool) {
+		t.observe(slices.DeleteFunc(from.Problems(), func(p adminv2.Problem) bool {
+			return p.Name == "alert-delivery" && d.lastError() != nil // it would be outdated on arrival
+		}), time.Now())
+		return t.due(time.Now())
+	}
+	backoff, retryAt := patience.NewBackoff(interval, 2*s.delay), time.Time{}
+	for patience.Sleep(ctx, interval) == nil {
+		if _, ok := due(); !ok || time.Now().Before(retryAt) {
+			continue
+		}
+		sends := from.Sends(ctx, d.id)
+		c, ok := due() // again, with the refreshed list of processes
+		if !ok {
+			continue
+		}
+		var err error
+		if sends = sends || slices.ContainsFunc(c.ended, func(i *incident) bool { return i.sentHere }); sends {
+			err = d.send(ctx, describe(c))
+		}
+		if d.recordResult(err); err != nil {
+			retryAt = time.Now().Add(backoff.Next())
+			continue
+		}
+		backoff.Reset()
+		state.save(t.commit(c, sends, time.Now()))
+	}
+}

@@ -1,0 +1,65 @@
+package alerts
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"hangar.example/hangar.git/services/admin/internal/notify/target"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+// payload is the JSON body that a webhook receives. Chat services display its text.
+type payload struct {
+	Title string            `json:"title"`
+	Text  string            `json:"text"`
+	Host  string            `json:"host"`
+	Time  time.Time         `json:"time"`
+	Began []adminv2.Problem `json:"began,omitempty"`
+	Ended []adminv2.Problem `json:"ended,omitempty"`
+	Open  []adminv2.Problem `json:"open,omitempty"`
+}
+
+// describe formats changes for people and for webhooks.
+func describe(c changes) payload {
+	var titles []string
+	var text strings.Builder
+	section := func(label string, incidents []*incident, inTitle, nextStep bool) (all []adminv2.Problem) {
+		var names []string
+		for _, i := range incidents {
+			if all = append(all, i.Problem); !slices.Contains(names, i.Name) {
+				names = append(names, i.Name)
+			}
+			fmt.Fprintf(&text, "%s: %s (%s, began %s)\n%s\n", label, i.Name, i.Severity, i.Since.Local().Format("2006-01-02 15:04 MST"), i.Message)
+			if nextStep {
+				fmt.Fprintf(&text, "Next step: %s\n", i.NextStep)
+			}
+			text.WriteString("\n")
+		}
+		if inTitle && len(names) > 0 {
+			titles = append(titles, label+": "+strings.Join(names, ", "))
+		}
+		return all
+	}
+	p := payload{Began: section("Problem", c.began, true, true), Ended: section("Resolved", c.ended, true, false), Open: section("Still open", c.open, false, true)}
+	p.Title, p.Text = strings.Join(titles, "; "), text.String()
+	return p
+}
+
+// send names the sender in a message, and delivers it.
+func (d *destination) send(ctx context.Context, p payload) error {
+	p.Host, _ = os.Hostname() // an alert without the host name is still useful
+	p.Title, p.Time = "[Hangar on "+p.Host+"] "+p.Title, time.Now().UTC()
+	p.Text += "Sent by Hangar on " + p.Host + ". For the current state, run: hangar health\n"
+	body, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	urgent := slices.ContainsFunc(p.Began, func(p adminv2.Problem) bool { return p.Severity == adminv2.SeverityCritical })
+	return d.deliver(ctx, target.Message{Body: body, Title: p.Title, Text: p.Text, Urgent: urgent})
+}

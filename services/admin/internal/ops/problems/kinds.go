@@ -1,0 +1,79 @@
+package problems
+
+import (
+	"slices"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+const (
+	critical = adminv2.SeverityCritical
+	degraded = adminv2.SeverityError
+	warning  = adminv2.SeverityWarning
+)
+
+// kind holds the properties that all problems of one name share.
+type kind struct {
+	severity, nextStep string
+	// sources are the names under which processes report the problem with telemetry.Health.Warn.
+	sources []string
+	// clusterWide merges the reports of all processes into one problem.
+	clusterWide bool
+	// private hides the message from clients of /health that have no token.
+	private bool
+}
+
+// kinds lists all problems. Their names are a public interface, documented in
+// docs/operations/alerts.md.
+var kinds = map[string]kind{
+	"no-layout":           {severity: critical, nextStep: "Assign roles to the nodes, and run: hangar layout apply"},
+	"no-quorum":           {severity: critical, nextStep: "Bring back the nodes that are down. Do not remove them from the layout: they may hold the only copies."},
+	"read-only":           {severity: critical, nextStep: "Free space on the nodes that refuse writes, or repair their disks. See docs/operations/disks.md."},
+	"machines-offline":    {severity: critical, nextStep: "Check the power and network of those machines, then run: hangar status"},
+	"nats-unreachable":    {severity: critical, nextStep: "Check the NATS servers and the network."},
+	"no-gateway":          {severity: critical, nextStep: "Read the gateway's log, and start it again."},
+	"no-root-key":         {severity: critical, nextStep: "Restart the gateways with the root key. See docs/encryption.md."},
+	"lost-data":           {severity: critical, sources: []string{"lost-data"}, nextStep: "Keep all disks, including failed ones. See docs/operations/recovery.md."},
+	"certificate-expired": {severity: critical, sources: []string{"certificate-expired"}, nextStep: "Renew the certificate. See docs/operations/https.md."},
+	"takeover":            {severity: critical, sources: []string{"takeover"}, nextStep: "Wait for the copy to finish. The server's log shows its progress."},
+
+	"node-down":           {severity: degraded, nextStep: "Start the node, or check its machine and network. It catches up automatically."},
+	"node-unwritable":     {severity: degraded, nextStep: "Free space if the disk is full, and otherwise read the node's log. See docs/operations/disks.md."},
+	"node-duplicate":      {severity: degraded, nextStep: "Stop the process that runs on the copied directory."},
+	"node-outdated":       {severity: degraded, nextStep: "Upgrade the process. See docs/operations/upgrade.md."},
+	"disk-failing":        {severity: degraded, nextStep: "Check the disk's mount, cable and SMART data. See docs/operations/disks.md."},
+	"disk-unmounted":      {severity: degraded, nextStep: "Check the mounts of that machine before you change the layout."},
+	"zone-unreachable":    {severity: degraded, nextStep: "Check the link between the zones."},
+	"control-unavailable": {severity: degraded, nextStep: "Check the hosts of the control state. See docs/operations/recovery.md."},
+
+	"backup-failed":     {severity: warning, private: true, nextStep: "Fix the cause, and run the backup again. See docs/operations/backup.md."},
+	"backup-overdue":    {severity: warning, private: true, nextStep: "Run a backup, and check its schedule. See docs/operations/backup.md."},
+	"disk-space":        {severity: warning, nextStep: "Add capacity or delete objects. See docs/operations/disks.md."},
+	"node-not-starting": {severity: warning, nextStep: "Follow the steps in the node's log."},
+	"block-storage":     {severity: warning, sources: []string{"blocks"}, nextStep: "Check the data directories with: hangar node statistics"},
+	"corruption":        {severity: warning, sources: []string{"meta", "blocks index"}, nextStep: "Check the disk's SMART data. See docs/operations/recovery.md."},
+	"tombstones":        {severity: warning, sources: []string{"absence"}, nextStep: "Bring back the metadata node that is down."},
+	"certificate":       {severity: warning, sources: []string{"certificates", "https"}, nextStep: "Check the certificate's renewal. See docs/operations/https.md."},
+	"clock-jump":        {severity: warning, sources: []string{"clock", "dates"}, nextStep: "Check the machine's date. See docs/operations/clocks.md."},
+	"clock-skew":        {severity: warning, sources: []string{"clocks"}, clusterWide: true, nextStep: "Enable NTP on every machine."},
+	"control-state":     {severity: warning, sources: []string{"control", "control state", "nats"}, clusterWide: true, nextStep: "Read the log on that host. See docs/operations/recovery.md."},
+	"no-workers":        {severity: warning, sources: []string{"workers"}, clusterWide: true, nextStep: "See docs/operations/background.md."},
+	"replication":       {severity: warning, sources: []string{"replication"}, clusterWide: true, nextStep: "Run: hangar replicate status"},
+	"events":            {severity: warning, sources: []string{"events"}, clusterWide: true, nextStep: "Run: hangar events status"},
+	"audit-log":         {severity: warning, sources: []string{"audit", "logs"}, nextStep: "Check that the store accepts writes. See docs/audit.md."},
+	"encryption-key":    {severity: warning, sources: []string{"seal"}, nextStep: "Restart the process with the missing key. See docs/encryption.md."},
+	"openid":            {severity: warning, sources: []string{"openid"}, nextStep: "Check that the gateway can reach the identity provider."},
+	"apply-file":        {severity: warning, sources: []string{"apply"}, nextStep: "Read the server's log, and correct the file."},
+	"alert-delivery":    {severity: warning, sources: []string{"alerts"}, nextStep: "Check the destination, then run: hangar alert test"},
+	"other":             {severity: warning, nextStep: "Read the log of that process."},
+}
+
+// nameOfSource returns the problem that a warning of a process belongs to.
+func nameOfSource(source string) string {
+	for name, k := range kinds {
+		if slices.Contains(k.sources, source) {
+			return name
+		}
+	}
+	return "other"
+}

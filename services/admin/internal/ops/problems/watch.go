@@ -1,0 +1,69 @@
+package problems
+
+import (
+	"context"
+	"time"
+
+	"hangar.example/hangar.git/services/admin/internal/ops/machines"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/runtime/lease"
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// watchInterval is the interval at which Watch updates the list from cached information.
+const watchInterval = 5 * time.Second
+
+// Examine probes other zones and machines, reads the backup status, and returns the resulting
+// Health. For a cluster of joined machines, it also returns their Overview.
+func (o *Ops) Examine(ctx context.Context) (_ Health, v *machines.Overview, err error) {
+	o.Outages.Look(ctx)
+	if o.Machines.Joined() {
+		if v, err = o.Machines.Overview(ctx); err != nil {
+			return Health{}, nil, err
+		}
+		o.overview.Store(new(v.Overview))
+	}
+	if o.Health().Readable {
+		o.RefreshBackups(ctx)
+	}
+	return o.Health(), v, nil
+}
+
+// Watch keeps the list current while no client asks for it, until ctx ends. To keep an idle cluster
+// quiet, it probes only during an outage, and otherwise reads the backup status once per interval.
+func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
+	var read time.Time
+	for patience.Sleep(ctx, watchInterval) == nil {
+		h, v, due := o.Health(), o.overview.Load(), time.Since(read) >= interval
+		switch {
+		case !h.Readable || !o.Connected() || v != nil && !v.Serves || due && h.Status != Healthy:
+			probe, cancel := context.WithTimeout(ctx, time.Minute)
+			if _, _, err := o.Examine(probe); err != nil && ctx.Err() == nil {
+				o.Log.WarnContext(ctx, "cannot check the other machines", "error", err)
+			}
+			cancel()
+		case due:
+			o.RefreshBackups(ctx)
+		}
+		if due && h.Readable {
+			read = time.Now()
+		}
+	}
+	return nil
+}
+
+// SendsAlerts reports whether this process holds the lease for an alert destination. A process that
+// is cut off from the holder takes over, because a duplicate is better than no alert.
+func (o *Ops) SendsAlerts(ctx context.Context, destination string) bool {
+	if !o.Connected() {
+		return true
+	}
+	o.Look(ctx)
+	var reachable []nodeapi.Node
+	for _, n := range o.Nodes() {
+		if n.Up && !partitioned(o.Outages.Now(), n) {
+			reachable = append(reachable, n.Node)
+		}
+	}
+	return lease.Alerts(destination).Holder(o.Self, reachable) == o.Self
+}
