@@ -48,6 +48,7 @@ fingerprint_balancer() {
 		sed '/^HANGAR_BALANCER_FILES=/d' "$dir/.env"
 		echo "HANGAR_BALANCER_FILES=${sum%% *}"
 	} >"$dir/.env.new"
+	chmod 600 "$dir/.env.new"
 	mv "$dir/.env.new" "$dir/.env"
 }
 
@@ -69,6 +70,11 @@ start() {
 	zones=$(setting HANGAR_ZONES 3)
 	say "Starting the containers (zones: $zones, gateways: $(setting HANGAR_GATEWAYS 2))"
 	quietly up -d
+	if [ -n "$(setting HANGAR_BACKUP_TO '')" ]; then
+		quietly --profile backup up -d backup
+	else
+		quietly --profile backup rm --stop --force backup
+	fi
 	say "Waiting for the cluster"
 	"$hangar" init cluster --data "$secrets" --meta "$zones" --blocks "$zones" && return
 	echo "The last log line of admin-1:" >&2
@@ -99,11 +105,11 @@ restore-control)
 	;;
 stop)
 	say "Stopping the containers; data and secrets are kept"
-	quietly --profile observability down
+	quietly --profile observability --profile backup down
 	;;
 delete)
 	say "Deleting the containers with their data and secrets"
-	quietly --profile observability down --volumes
+	quietly --profile observability --profile backup down --volumes
 	rm -rf "$secrets" "$dir/.env" "$dir/zones.yaml"
 	;;
 *)

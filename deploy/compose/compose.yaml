@@ -88,6 +88,9 @@ x-admin-environment: &admin-environment
   HANGAR_ADMIN_TLS_CERT: /etc/hangar/tls.crt
   HANGAR_ADMIN_TLS_KEY: /etc/hangar/tls.key
   HANGAR_CONSOLE_S3_URL: "https://${HANGAR_S3_HOST:-127.0.0.1}:${HANGAR_S3_PORT:-3900}" # for share links
+  HANGAR_ALERT_URL: # names without a value are passed on from .env
+  HANGAR_ALERT_DELAY:
+  HANGAR_HEARTBEAT_URL:
   HANGAR_CONTROL_REPLICAS: "3"
   HANGAR_REPLICATION_FACTOR: "3"
   HANGAR_DATA_DIR: /data
@@ -163,6 +166,26 @@ services:
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
     volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro"]
     ports: ["127.0.0.1:${HANGAR_ADMIN2_PORT:-3913}:3903"]
+
+  # cluster.sh starts this if .env has HANGAR_BACKUP_TO: see docs/operations/scheduled-backups.md.
+  backup:
+    <<: *hardened
+    profiles: [backup]
+    image: "hangar-nats:${HANGAR_TAG:-latest}"
+    command: [autobackup, --endpoint, "https://admin-1:3903", --ca, /etc/hangar/ca.crt]
+    networks: [inside, outside]
+    environment:
+      HANGAR_ADMIN_TOKEN_FILE: /etc/hangar/admin.token
+      HANGAR_BACKUP_TO:
+      HANGAR_BACKUP_KEEP:
+      HANGAR_BACKUP_KEY_FILE:
+      HANGAR_MAINTENANCE_WINDOW:
+      # Not AWS_*, which in the operator's shell usually name this cluster.
+      AWS_ENDPOINT_URL: "${BACKUP_ENDPOINT_URL:-}"
+      AWS_REGION: "${BACKUP_REGION:-}"
+      AWS_ACCESS_KEY_ID: "${BACKUP_ACCESS_KEY_ID:-}"
+      AWS_SECRET_ACCESS_KEY: "${BACKUP_SECRET_ACCESS_KEY:-}"
+    volumes: ["${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", "${BACKUP_MOUNT:-/dev/null}:${BACKUP_MOUNT:-/unused}"]
 
   gateway:
     <<: *hardened

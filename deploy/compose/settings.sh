@@ -18,7 +18,10 @@ for name in "${!set[@]}"; do before[$name]=${set[$name]}; done
 
 while IFS='=' read -r name value; do
 	[[ $name =~ ^HANGAR_[A-Z0-9]+_(PORT|BIND)$ && $value != *:* ]] && set[$name]=$value
+	[[ $name =~ ^(HANGAR_(ALERT|HEARTBEAT|BACKUP)_|BACKUP_(ENDPOINT_URL|REGION|ACCESS_KEY_ID|SECRET_ACCESS_KEY)$) ]] && set[$name]=${value:+"'${!name}'"}
 done < <(env)
+unset 'set[BACKUP_MOUNT]'
+[[ ! ${set[HANGAR_BACKUP_TO]:-} =~ ^[\'\"]?/ ]] || set[BACKUP_MOUNT]=${set[HANGAR_BACKUP_TO]}
 set[COMPOSE_PROJECT_NAME]=hangar
 set[HANGAR_UID]=$OWNER
 # The first of HOSTS is the name in the console's share links.
@@ -61,5 +64,6 @@ done
 [ -z "$taken" ] || { echo "Nothing was changed." >&2; exit 1; }
 
 for name in "${!set[@]}"; do echo "$name=${set[$name]}"; done | sort >.env.new
+chmod 600 .env.new # it may hold passwords
 mv .env.new .env
 if [ "${set[HANGAR_ZONES]}" -gt 3 ]; then ./zones.sh "${set[HANGAR_ZONES]}" >zones.yaml; fi

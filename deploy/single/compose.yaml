@@ -7,6 +7,12 @@ services:
     environment:
       HANGAR_APPLY_FILE: /etc/hangar.yaml
       APP_SECRET: ${APP_SECRET:?set a secret of at least 8 characters}
+      # Passed on if set. For a directory, also mount it: docs/operations/scheduled-backups.md.
+      HANGAR_BACKUP_TO:
+      HANGAR_BACKUP_KEEP:
+      HANGAR_BACKUP_KEY_FILE:
+      HANGAR_ALERT_URL:
+      HANGAR_HEARTBEAT_URL:
     volumes:
       - data:/data
       - ./hangar.yaml:/etc/hangar.yaml:ro

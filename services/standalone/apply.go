@@ -56,7 +56,7 @@ func (s *server) applyAtStart(ctx context.Context, adm *admin.Service) error {
 		s.releaseClients()
 		return nil
 	}
-	api := &adminclient.Client{Access: adminclient.Access{Endpoint: "http://localhost", Token: s.c.Admin.Token}, HTTP: adm.Client()}
+	api := s.ownAPI(adm)
 	if _, err := s.applyWhenAvailable(ctx, api, apply.SkipReplication); err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
+	"hangar.example/hangar.git/services/standalone/internal/tools/autobackup"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -48,6 +49,7 @@ type Config struct {
 	Meta    meta.Config
 	Blocks  blocks.Config
 	Apply   ApplyConfig
+	Backup  autobackup.Config
 
 	LocalTLS LocalTLS
 
@@ -119,6 +121,9 @@ func Run(ctx context.Context, c Config) (ended error) {
 	}
 	notice = strings.TrimSpace(https + "\n\n" + notice)
 	if membership.IsGuest(c.Dir) {
+		if c.Backup.To != "" {
+			return errors.New("HANGAR_BACKUP_TO: this machine has no Admin API: run hangar autobackup against the cluster's")
+		}
 		if c.Apply.File != "" {
 			return errors.New("HANGAR_APPLY_FILE: this machine has no Admin API: run hangar apply against the cluster's")
 		}
@@ -140,7 +145,7 @@ func Run(ctx context.Context, c Config) (ended error) {
 func (c *Config) prepare(ctx context.Context) error {
 	c.Meta.Dir, c.Blocks.Dir = filepath.Join(c.Dir, "meta"), filepath.Join(c.Dir, "blocks")
 	c.Gateway.SpoolDir = cmp.Or(c.Gateway.SpoolDir, c.Dir)
-	for _, v := range []interface{ Validate() error }{&c.Gateway, &c.Meta, &c.Blocks, &c.Apply} {
+	for _, v := range []interface{ Validate() error }{&c.Gateway, &c.Meta, &c.Blocks, &c.Apply, &c.Backup} {
 		if err := v.Validate(); err != nil {
 			return err
 		}

@@ -90,6 +90,7 @@ type backup struct {
 	kind     kind
 	versions []version
 	links    []link
+	clones   []clone
 }
 
 // world holds the servers and models of one test run.
@@ -114,6 +115,9 @@ type world struct {
 	modeChanged bool
 	// The flag `checked` means that nothing has changed since the last check.
 	checked bool
+	// moments are the times that the first store can return to, and clones are its cloned buckets.
+	moments []moment
+	clones  []clone
 }
 
 func (w *world) linked(from, to int) bool {
@@ -247,6 +251,7 @@ func (w *world) check() {
 		problems = append(problems, l.untruths(&statuses[i])...)
 	}
 	must(errors.Join(problems...))
+	w.checkClones()
 	w.checked = true
 }
 

@@ -53,6 +53,9 @@ var operations = []operation{
 	{"lose-disk", 1, true, (*world).loseDisk},
 	{"kill", 2, false, (*world).kill},
 	{"gc", 2, true, (*world).collectGarbage},
+	{"mark", 5, true, (*world).mark},
+	{"rewind", 8, true, (*world).rewind},
+	{"clone", 3, true, (*world).clone},
 }
 
 // store returns one of the three stores, and starts the store on first use.
@@ -265,7 +268,7 @@ func (w *world) lifecycle(n int) {
 func (w *world) makeBackup(int) {
 	s := w.store(0)
 	s.hangar("backup", s.path("backup"), "--new")
-	w.backup = &backup{clock: w.clock, kind: s.kind, versions: slices.Clone(s.versions), links: slices.Clone(w.links)}
+	w.backup = &backup{clock: w.clock, kind: s.kind, versions: slices.Clone(s.versions), links: slices.Clone(w.links), clones: slices.Clone(w.clones)}
 	w.checked = true
 }
 
@@ -333,7 +336,7 @@ func (w *world) newStore(int) {
 			t.versions[i].optional = t.versions[i].optional || t.versions[i].marker()
 		}
 	}
-	s.deleted = nil
+	s.deleted, w.clones = nil, slices.Clone(w.backup.clones)
 	s.wipe()
 	s.useDisk(w.disk)
 	s.start()

@@ -59,7 +59,7 @@ func draw(seed uint64) sequence {
 	s := sequence{{"buckets", random.IntN(len(setups))}}
 	// Most operations need an object, a replication target or a backup, so the steps that create them
 	// come early.
-	early := map[int][]string{0: {"put"}, 1: {"put"}, 3: {"replicate", "replicate", "two-way", "chain", "put"}, 7: {"backup"}}
+	early := map[int][]string{0: {"put"}, 1: {"put"}, 2: {"mark"}, 3: {"replicate", "replicate", "two-way", "chain", "put"}, 7: {"backup"}}
 	for i := range stepsPerSequence {
 		from := names
 		if early[i] != nil {
@@ -84,6 +84,9 @@ func (s sequence) run(t *testing.T) error {
 				w.check()
 			}
 			w.checked = false
+			if slices.Contains(rewritesHistory, st.name) {
+				w.moments = nil
+			}
 			if err := attempt(func() { operations[i].run(w, st.n) }); err != nil {
 				failf("%w\n(in %s %d)", err, st.name, st.n)
 			}
@@ -169,6 +172,15 @@ func TestSequencesThatFailed(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestRewindAndClone(t *testing.T) {
+	t.Parallel()
+	const steps = "buckets 3, put 3, multipart 4, replicate 0, mark 0, put 0, delete 1, put 5, clone 1, rewind 0, encrypt 0, rewind 1, rewind 0, clone 0, " +
+		"delete-version 7, gc 0, backup 0"
+	if err := parse(t, steps).run(t); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -102,6 +102,12 @@ admin:
   tolerations: []
   priorityClassName: ""
 
+# Daily backups: a pod runs if env has HANGAR_BACKUP_TO. HANGAR_ALERT_URL belongs in admin.env. In
+# mode single, both belong in server.env. See docs/operations/scheduled-backups.md.
+backup:
+  env: {}
+  resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}
+
 nats:
   replicas: 3 # 1, 3 or 5
   storage: {size: 5Gi, className: ""}

@@ -10,7 +10,7 @@ const contents = (run) => [`${plural(run.objects || 0, 'object')}, ${bytes(run.b
 // describe returns the tone, the headline and the details for the answer of GetBackupStatus.
 export function describe({ last, lastComplete }) {
   if (!last) {
-    return ['warn', 'No backup has been recorded.', ['Replicas do not protect against deletion or the loss of all machines. Run ', el('code', {}, 'hangar backup DEST --new'), ', then repeat it nightly without ', el('code', {}, '--new'), '.']];
+    return ['warn', 'No backup has been recorded.', ['Replicas do not protect against deletion or the loss of all machines. Set ', el('code', {}, 'HANGAR_BACKUP_TO'), ' for daily backups, or run ', el('code', {}, 'hangar backup DEST --new'), '.']];
   }
   if (last.result !== 'complete') {
     const failed = last.result === 'failed';

@@ -1,4 +1,4 @@
-// Package backupcmd implements hangar backup and hangar restore, the command line of package backup.
+// Package backupcmd implements hangar backup, restore and autobackup, the command line of package backup.
 package backupcmd
 
 import (
@@ -15,7 +15,7 @@ import (
 
 // Commands returns hangar backup and hangar restore.
 func Commands(c *command.CLI) []*cobra.Command {
-	return []*cobra.Command{backupCommand(c), restoreCommand(c)}
+	return []*cobra.Command{backupCommand(c), restoreCommand(c), autobackupCommand(c)}
 }
 
 // releaseLevels holds the feature level of each release that --for-release accepts.

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/bench/load"
+)
+
+// BenchmarkPointInTime compares rewind and clone with the PUTs that filled the bucket, on the binary
+// in bin/. Run it with -benchtime 1x; HANGAR_SEAL_KEY in the environment adds encryption.
+func BenchmarkPointInTime(b *testing.B) {
+	for _, c := range []struct{ objects, size, clients int }{{10_000, 4 << 10, 64}, {100_000, 4 << 10, 64}, {2560, 4 << 20, 4}} {
+		b.Run(fmt.Sprintf("%dx%dKiB", c.objects, c.size>>10), func(b *testing.B) {
+			check := func(err error) {
+				if b.Helper(); err != nil {
+					b.Fatal(err)
+				}
+			}
+			bin, err := filepath.Abs("../../../bin")
+			check(err)
+			o, s := options{bin: bin}, &side{name: "hangar", dir: b.TempDir()}
+			defer s.stop()
+			check(s.startOne(b.Context(), o, s.dataDir()))
+			hangar := func(args ...string) error { return s.operator(o).do(b.Context(), args...) }
+			put := func(size int) error {
+				var next atomic.Int64
+				_, err := load.Run(s.pids(), c.clients, time.Hour, int64(c.objects), func(int, int) (int64, int64, error) {
+					body := make([]byte, size)
+					rand.Read(body)
+					_, err := s.client.Do(http.MethodPut, fmt.Sprint(next.Add(1)), "", body, false)
+					return int64(size), 1, err
+				})
+				return err
+			}
+			measure := func(name string, f func() error) {
+				check(load.ResetPeak(s.pids()...))
+				before, err := load.CPU(s.pids()...)
+				check(err)
+				began := time.Now()
+				check(f())
+				b.ReportMetric(float64(c.objects)/time.Since(began).Seconds(), name+"/s")
+				after, err := load.CPU(s.pids()...)
+				check(err)
+				b.ReportMetric(float64((after-before).Microseconds())/float64(c.objects), name+"-cpu-µs")
+				peak, err := load.PeakMemory(s.pids()...)
+				check(err)
+				b.ReportMetric(float64(peak>>20), name+"-peak-MiB")
+			}
+			stored := func() (bytes float64) {
+				check(filepath.Walk(s.dataDir(), func(_ string, info fs.FileInfo, err error) error {
+					if err == nil { // compaction may delete a file meanwhile
+						bytes += float64(info.Size())
+					}
+					return nil
+				}))
+				return bytes
+			}
+			check(hangar("bucket", "set", bucket, "--history", "30d"))
+			measure("put", func() error { return put(c.size) })
+			good, before := time.Now().Format(time.RFC3339Nano), stored()
+			measure("clone", func() error { return hangar("bucket", "clone", bucket, "clone") })
+			b.ReportMetric(100*(stored()-before)/float64(c.objects)/float64(c.size), "clone-disk-%")
+			check(put(100))
+			measure("rewind", func() error { return hangar("bucket", "rewind", bucket, "--to", good, "--yes") })
+		})
+	}
+}

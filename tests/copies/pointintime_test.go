@@ -1,0 +1,139 @@
+package copies
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/internal/pointintime"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// moment is the model of the first store at an earlier time.
+type moment struct {
+	at       string
+	versions []version
+}
+
+// rewritesHistory lists the operations after which a rewind may not reach an earlier moment exactly.
+var rewritesHistory = []string{"versioning", "lifecycle", "restore", "new-store", "fetch", "two-way", "lose-disk"}
+
+// mark remembers the present as a target for rewinds and clones.
+func (w *world) mark(int) {
+	if s := w.store(0); s.kind == versioned || s.kind == locked {
+		w.moments = append(w.moments, moment{time.Now().Format(time.RFC3339Nano), slices.Clone(s.versions)})
+	}
+}
+
+// currentWrites maps the key of each current object to the write that made its content.
+func currentWrites(all []version) map[string]int {
+	writes := map[string]int{}
+	for _, v := range all {
+		if v.latest && !v.marker() {
+			writes[v.key] = v.write
+		}
+	}
+	return writes
+}
+
+// pointInTime runs a rewind or a clone, and returns the keys of which the moment's version is gone.
+// Only those, and keys that have lost another version, may be reported as incomplete.
+func (s *store) pointInTime(m moment, args ...string) (unknown []string) {
+	out, err := s.try(append(args, "--json")...)
+	var result adminv2.PointInTimePage
+	if e := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{"), 0):])).Decode(&result); e != nil {
+		failf("command: %v: %w\n%s", args, e, out)
+	}
+	unknown = result.Outcomes.Of(pointintime.Unknown).Names()
+	if result.Outcomes.Of(pointintime.Failed).Count > 0 || (err == nil) != (len(unknown) == 0 && result.IncompleteBefore.IsZero()) {
+		failf("command: %v ends with %v\n%s", args, err, out)
+	}
+	for _, key := range unknown {
+		if result.IncompleteBefore.IsZero() && !slices.ContainsFunc(s.deleted, func(v version) bool { return v.key == key }) {
+			failf("history: %s is reported as incomplete, but has lost no version", key)
+		}
+	}
+	for _, v := range m.versions {
+		if v.latest && !slices.ContainsFunc(s.versions, v.is) {
+			unknown = append(unknown, v.key)
+		}
+	}
+	return unknown
+}
+
+// rewind returns to an earlier moment, which may be the one before another rewind.
+func (w *world) rewind(n int) {
+	if w.mark(0); len(w.moments) < 2 {
+		return
+	}
+	s, m := w.store(0), w.moments[n%(len(w.moments)-1)]
+	unknown := s.pointInTime(m, "bucket", "rewind", bucketName, "--to", m.at, "--yes")
+	before, want := currentWrites(s.versions), currentWrites(m.versions)
+	for key, write := range before {
+		if write != want[key] || slices.Contains(unknown, key) {
+			w.mayLose(key, func(t *store, _ version) bool { return t.kind == unversioned })
+		}
+	}
+	for key := range want {
+		w.mayLose(key, func(t *store, _ version) bool { return t.kind == unversioned })
+	}
+	s.receives, s.overwritten, w.checked = true, true, false
+	w.check() // fails if the rewind has removed a version
+	got := currentWrites(s.versions)
+	for _, v := range s.versions {
+		if got[v.key] != want[v.key] && !slices.Contains(unknown, v.key) {
+			failf("rewind: the current writes are %v, want %v", got, want)
+		}
+	}
+}
+
+// clone clones the present or an earlier moment. checkClones verifies that no later step changes it.
+func (w *world) clone(n int) {
+	w.clock++
+	s, name := w.store(0), "clone"+strconv.Itoa(w.clock)
+	m, args := moment{versions: s.versions}, []string{"bucket", "clone", bucketName, name}
+	if n%2 == 1 && len(w.moments) > 0 {
+		m = w.moments[n/2%len(w.moments)]
+		args = append(args, "--at", m.at)
+	}
+	want := currentWrites(m.versions)
+	for _, key := range s.pointInTime(m, args...) {
+		want[key] = -1
+	}
+	s.hangar("bucket", "allow", name, harness.AccessKey, "--read")
+	w.clones = append(w.clones, clone{name, want})
+}
+
+// clone is the model of a cloned bucket. The write -1 means that an object's state is unknown.
+type clone struct {
+	name   string
+	writes map[string]int
+}
+
+func (w *world) checkClones() {
+	for _, c := range w.clones {
+		s := w.store(0)
+		for _, o := range value(s.ListObjectsV2(w.ctx, &s3.ListObjectsV2Input{Bucket: &c.name})).Contents {
+			if c.writes[*o.Key] == 0 {
+				failf("clone: %s has the surplus object %s", c.name, *o.Key)
+			}
+		}
+		for key, write := range c.writes {
+			if write < 0 {
+				continue
+			}
+			out := value(s.GetObject(w.ctx, &s3.GetObjectInput{Bucket: &c.name, Key: &key}))
+			content := value(io.ReadAll(out.Body))
+			if must(out.Body.Close()); !bytes.Equal(content, w.contents[write]) {
+				failf("clone: %s/%s is not the content of write %d", c.name, key, write)
+			}
+		}
+	}
+}
