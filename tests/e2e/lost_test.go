@@ -60,6 +60,11 @@ func awaitLossInHealth(ctx context.Context, t *testing.T, s *harness.Server, wan
 		s.AdminCall(http.MethodGet, "/v2/GetClusterHealth", nil, &health)
 		return strings.Contains(string(health), "hangar object lost") == want
 	})
+	exit := 0
+	if want {
+		exit = 1
+	}
+	hangarOn(t, s, exit, "health")
 }
 
 func TestCorruptObjectsAreNamedAndRepairedByUploadingAgain(t *testing.T) {
@@ -136,4 +141,20 @@ func TestGivingUpLostVersionsKeepsLockedAndIntactOnes(t *testing.T) {
 	hangarOn(t, s, 0, "worker", "set", "accept-loss", "current")
 	awaitLossInHealth(ctx, t, s, false)
 	wantLost(t, s, held)
+}
+
+func TestConsoleListsLostObjectsUntilABackupIsRestored(t *testing.T) {
+	t.Parallel()
+	backup := filepath.Join(t.TempDir(), "backup")
+	s, ctx := harness.Start(t), harness.Context(t)
+	key, body := "<b>cat</b>.jpg", content(1, 100_000)
+	must(t, put(ctx, harness.SDK(s.S3), key, body))
+	hangarOn(t, s, 0, "backup", backup, "--new")
+	p := openConsole(t, s)
+	corruptAndScrub(t, s, body)
+	p.shows("Lost objects")
+	p.shows(key)
+	hangarOn(t, s, 0, "restore", backup)
+	wantLost(t, s)
+	awaitLossInHealth(ctx, t, s, false)
 }

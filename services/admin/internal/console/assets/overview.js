@@ -3,6 +3,7 @@ import { el, fill, redraw, get, bytes, count, plural, ago, tile } from './lib.js
 import { link, may } from './app.js';
 import { icon, disk, spark, chart } from './chart.js';
 import { lastBackup } from './backup.js';
+import { lostPanel } from './lost.js';
 import { safer } from './safety.js';
 
 const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: everything is served, but the cluster needs care'], unavailable: ['bad', 'Unavailable: some requests fail'] };
@@ -91,6 +92,7 @@ function tiles(s, h) {
 
 export default async function overview(place) {
   const head = el('div', {});
+  const lost = lostPanel();
   const backup = el('div', {});
   const figures = el('div', {});
   const buckets = el('div', {});
@@ -122,6 +124,7 @@ export default async function overview(place) {
   const draw = async () => {
     const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
     redraw(head, banner(health), layout && safer(layout));
+    lost.follow(health);
     if (status.nodes.length) redraw(body, el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p]))));
   };
   const measure = async () => {
@@ -130,7 +133,7 @@ export default async function overview(place) {
     s = await get('GetClusterStatistics');
     redraw(figures, tiles(s, scope.zone || scope.place ? null : h));
   };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end' }, pick)), head, backup, figures, buckets, course, body);
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end' }, pick)), head, lost.place, backup, figures, buckets, course, body);
   await Promise.all([draw(), learn().catch(() => null)]);
   draw().catch(() => null); // with what is known of gateways now
   measure().catch(() => null);

@@ -33,7 +33,7 @@ var kinds = map[string]kind{
 	"nats-unreachable":    {severity: critical, nextStep: "Check the NATS servers and the network."},
 	"no-gateway":          {severity: critical, nextStep: "Read the gateway's log, and start it again."},
 	"no-root-key":         {severity: critical, nextStep: "Restart the gateways with the root key. See docs/encryption.md."},
-	"lost-data":           {severity: critical, sources: []string{"lost-data"}, nextStep: "Keep all disks, including failed ones. See docs/operations/recovery.md."},
+	"lost-data":           {severity: critical, sources: []string{"lost-data"}, nextStep: "Keep all disks, including failed ones. See docs/operations/lost-data.md."},
 	"certificate-expired": {severity: critical, sources: []string{"certificate-expired"}, nextStep: "Renew the certificate. See docs/operations/https.md."},
 	"takeover":            {severity: critical, sources: []string{"takeover"}, nextStep: "Wait for the copy to finish. The server's log shows its progress."},
 
