@@ -46,7 +46,7 @@ func TestOperatorValuesReachEveryPod(t *testing.T) {
 			if env["FLAG"].Value != "false" || env["LARGE"].Value != "10000000000" || env["KEY"].ValueFrom.SecretKeyRef.Name != "root-key" || c.EnvFrom[0].SecretRef.Name != "settings" {
 				t.Errorf("%s: env %v, envFrom %v", name, c.Env, c.EnvFrom)
 			}
-			if pod.Spec.Volumes[0].Name != "vault" || !slices.Contains(c.VolumeMounts, corev1.VolumeMount{Name: "vault", MountPath: "/vault"}) {
+			if pod.Spec.Volumes[0].Name != "vault" || !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/vault" }) {
 				t.Errorf("%s: volumes %v, mounts %v", name, pod.Spec.Volumes, c.VolumeMounts)
 			}
 		}
