@@ -106,6 +106,12 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 	root.AddCommand(eventsCommand(c), auditCommand(c), usageCommand(c), plancmd.Command(c), consoleCommand(c), inviteCommand(c), controlCommand(c, s))
 	root.AddCommand(backupcmd.Commands(c)...)
 	root.AddCommand(importcmd.Command(c), replicatecmd.Command(c), metaCommand(c, s), sealcmd.Command(c), jsonCommand(c))
+	root.AddCommand(&cobra.Command{
+		Use: "version", GroupID: "care", Short: "Print the version of this binary", Args: cobra.NoArgs, Example: "  hangar version",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return c.Print(cmd, map[string]string{"version": version}, func(p *terminal.Page) { p.Line("hangar version ", version) })
+		},
+	})
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if words := cmd.Flags().Args(); hintFor(cmd, words) != "" { // the flag belongs to another tool's command
 			return cmd.Args(cmd, words)

@@ -14,7 +14,7 @@ func keyRenew(c *command.CLI) *cobra.Command {
 	var keep string
 	var finish bool
 	cmd := &cobra.Command{
-		Use: "renew KEY", Short: "Rotate the secret of a key; the old secret stays valid for a time", Args: cobra.ExactArgs(1),
+		Use: "renew KEY", Aliases: []string{"rotate"}, Short: "Rotate the secret of a key; the old secret stays valid for a time", Args: cobra.ExactArgs(1),
 		Long: `Rotate the secret of a key, and print the new secret. The old secret stays valid for
 a week, or for the time given by --keep, so that clients can switch without
 downtime. The key keeps its id and its permissions. Temporary credentials expire

@@ -16,7 +16,7 @@ import (
 // Command returns hangar seal.
 func Command(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "seal", GroupID: "care", Short: "Manage encryption at rest",
+		Use: "seal", Aliases: []string{"encryption"}, GroupID: "care", Short: "Manage encryption at rest",
 		Example: "  hangar seal key new seal.key\n  hangar seal status",
 	}
 	key := &cobra.Command{
