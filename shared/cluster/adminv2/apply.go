@@ -1,5 +1,7 @@
 package adminv2
 
+import "encoding/json"
+
 // ApplyStateRequest is the body of GetApplyState.
 type ApplyStateRequest struct {
 	Credentials []Credential `json:"credentials,omitempty" jsonschema:"secrets to compare with the stored ones"`
@@ -69,4 +71,17 @@ type KeySecret struct {
 	AccessKeyID     string `json:"accessKeyId"`
 	SecretAccessKey string `json:"secretAccessKey"`
 	Create          bool   `json:"create,omitempty" jsonschema:"create the key, which must not exist; otherwise it must exist"`
+}
+
+// PermissionBatch is the body of AllowBucketKey and DenyBucketKey.
+type PermissionBatch struct {
+	PermissionChange
+	MoreAccessKeyIDs []string `json:"moreAccessKeyIds,omitempty" jsonschema:"an extension: further keys that get the same change, which servers before 1.1 ignore"`
+}
+
+// Fits reports whether the batch is small enough for its audit entry to name every key.
+func (b PermissionBatch) Fits() bool {
+	const maxBytes = 1024
+	text, err := json.Marshal(b.MoreAccessKeyIDs)
+	return err == nil && len(text) <= maxBytes
 }

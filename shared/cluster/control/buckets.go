@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -132,48 +131,12 @@ func (s *Store) UpdateBucket(ctx context.Context, id object.BucketID, change fun
 
 // Allow gives a key rights on a bucket, in addition to those it has.
 func (s *Store) Allow(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (catalog.Revision, error) {
-	if _, err := s.Key(ctx, keyID); err != nil {
-		return 0, err
-	}
-	rev, err := s.permit(ctx, id, keyID, func(have catalog.Permission) catalog.Permission { return have.With(p) })
-	if err != nil {
-		return 0, err
-	}
-	// A deletion of the key that ran meanwhile may have missed this bucket.
-	switch _, err := s.Key(ctx, keyID); {
-	case errors.Is(err, catalog.ErrNoSuchKey):
-		if _, e := s.permit(ctx, id, keyID, func(catalog.Permission) catalog.Permission { return catalog.Permission{} }); e != nil {
-			return 0, e
-		}
-		return 0, err
-	case err != nil:
-		return 0, fault.Wrap(fault.Indeterminate, err, "allow %s on %s", keyID, id)
-	}
-	return rev, nil
+	return s.AllowKeys(ctx, id, []string{keyID}, p)
 }
 
 // Deny takes rights on a bucket from a key.
 func (s *Store) Deny(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (catalog.Revision, error) {
-	return s.permit(ctx, id, keyID, func(have catalog.Permission) catalog.Permission { return have.Without(p) })
-}
-
-func (s *Store) permit(ctx context.Context, id object.BucketID, keyID string, change func(catalog.Permission) catalog.Permission) (catalog.Revision, error) {
-	_, rev, err := s.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
-		was, had := b.Keys[keyID]
-		next := change(was)
-		switch {
-		case next == catalog.Permission{} && !had, had && next == was:
-			return catalog.ErrUnchanged
-		case next == catalog.Permission{}:
-			delete(b.Keys, keyID)
-			return nil
-		case b.Keys == nil:
-			b.Keys = map[string]catalog.Permission{}
-		}
-		b.Keys[keyID] = next
-		return nil
-	})
-	return rev, err
+	return s.DenyKeys(ctx, id, []string{keyID}, p)
 }
 
 // AddAlias gives a bucket one more global name. AlreadyExists: another bucket

@@ -209,22 +209,22 @@ func checkPermissions(in adminv2.PermissionChange) error {
 	return nil
 }
 
-func allowBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo, _ error) {
+func allowBucketKey(c call, in adminv2.PermissionBatch) (none adminv2.BucketInfo, _ error) {
 	id, err := parseBucket(in.BucketID)
 	if err == nil {
-		err = checkPermissions(in)
+		err = cmp.Or(checkPermissions(in.PermissionChange), checkBatch(c, in))
 	}
 	if err != nil {
 		return none, err
 	}
-	r, err := c.s.ops.Buckets.Allow(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions))
+	r, err := c.s.ops.Buckets.Allow(c.ctx, id, in.AccessKeyID, catalog.Permission(*in.Permissions), in.MoreAccessKeyIDs...)
 	return changed(c, id, r, err)
 }
 
-func denyBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo, _ error) {
+func denyBucketKey(c call, in adminv2.PermissionBatch) (none adminv2.BucketInfo, _ error) {
 	id, err := parseBucket(in.BucketID)
 	if err == nil {
-		err = checkPermissions(in)
+		err = cmp.Or(checkPermissions(in.PermissionChange), checkBatch(c, in))
 	}
 	if err == nil && c.s.ops.View().Key(in.AccessKeyID) == nil {
 		err = catalog.NoSuchKey(in.AccessKeyID)
@@ -238,7 +238,7 @@ func denyBucketKey(c call, in adminv2.PermissionChange) (none adminv2.BucketInfo
 			return none, err
 		}
 	}
-	r, err := c.s.ops.Buckets.Deny(c.ctx, id, in.AccessKeyID, revoked)
+	r, err := c.s.ops.Buckets.Deny(c.ctx, id, in.AccessKeyID, revoked, in.MoreAccessKeyIDs...)
 	info, err := changed(c, id, r, err)
 	if b, k := c.s.ops.View().Bucket(id), c.s.ops.View().Key(in.AccessKeyID); err == nil && b != nil && k != nil {
 		// Counting the bucket may have used up the timeout.

@@ -139,18 +139,21 @@ func (o *Ops) localNameFree(ctx context.Context, l LocalAlias) error {
 	return nil
 }
 
-// Allow gives a key rights on a bucket.
-func (o *Ops) Allow(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (ops.Receipt, error) {
-	if k := o.View().Key(keyID); k != nil && k.Parent != "" {
-		return ops.Receipt{}, fault.New(fault.Invalid, "the key %s acts as %s: allow %s", keyID, k.Parent, k.Parent)
+// Allow grants permissions on a bucket to one or more keys.
+func (o *Ops) Allow(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission, more ...string) (ops.Receipt, error) {
+	keyIDs := append([]string{keyID}, more...)
+	for _, keyID := range keyIDs {
+		if k := o.View().Key(keyID); k != nil && k.Parent != "" {
+			return ops.Receipt{}, fault.New(fault.Invalid, "the key %s acts as %s: allow %s", keyID, k.Parent, k.Parent)
+		}
 	}
-	rev, err := o.Store.Allow(ctx, id, keyID, p)
+	rev, err := o.Store.AllowKeys(ctx, id, keyIDs, p)
 	return o.Done(ctx, rev, err)
 }
 
-// Deny takes rights on a bucket from a key.
-func (o *Ops) Deny(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission) (ops.Receipt, error) {
-	rev, err := o.Store.Deny(ctx, id, keyID, p)
+// Deny revokes permissions on a bucket from one or more keys.
+func (o *Ops) Deny(ctx context.Context, id object.BucketID, keyID string, p catalog.Permission, more ...string) (ops.Receipt, error) {
+	rev, err := o.Store.DenyKeys(ctx, id, append([]string{keyID}, more...), p)
 	return o.Done(ctx, rev, err)
 }
 

@@ -158,6 +158,9 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 		for _, s := range steps {
 			r.result.Changes = append(r.result.Changes, s.changes...)
 		}
+		if r.options.Prune && r.options.Scope == Everything {
+			p.noticeUndeclaredAccess(ctx)
+		}
 		r.result.Notices, r.result.Failures = p.notices, append(p.failures, r.result.Failures...)
 		if r.late {
 			r.result.Notices = append(r.result.Notices, "The changes are stored, but some process of the cluster has not confirmed them yet.")

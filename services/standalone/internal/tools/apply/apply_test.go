@@ -114,7 +114,7 @@ func TestPruneForgetsRemovedParts(t *testing.T) {
 	s.apply(appKey+"buckets: {photos: {permissions: {app: [read]}}}", plain)
 	s.expect(without, prune, "- bucket photos: permissions of app: [read]")
 	s.post("AllowBucketKey", nil, adminv2.PermissionChange{BucketID: s.bucketID("photos"), AccessKeyID: "app", Permissions: &adminv2.BucketPermChange{Read: true}})
-	s.expect(without, prune)
+	s.expect(without, prune, "bucket photos: access that the file does not declare: app: read, list, by bucket permission")
 	s.expect("buckets: {photos: {permissions: {app: [read]}}}", prune, "key app is no longer under keys, and is kept because the file still refers to it")
 }
 

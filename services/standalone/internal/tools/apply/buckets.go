@@ -14,7 +14,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
-	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 // bucketPart is the key in resource.applied that records that the file created the bucket itself.
@@ -168,42 +167,6 @@ func (b *bucketPlan) checkLocalAliases(id string, names []string) error {
 // allKeys returns the keys of two maps, sorted.
 func allKeys[V any](a, b map[string]V) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)))))
-}
-
-func permissionsText(p adminv2.BucketPerm) string {
-	if p == (adminv2.BucketPerm{}) {
-		return ""
-	}
-	return applyfile.Inline("", applyfile.Permissions(p))
-}
-
-func (b *bucketPlan) planPermissions() error {
-	for _, id := range allKeys(b.have.Permissions, b.want.Permissions) {
-		list, declared := b.want.Permissions[id]
-		if declared {
-			at := b.path.With("permissions", id)
-			if err := b.useKey(id, at); errors.Is(err, errSkipped) {
-				continue
-			} else if err != nil {
-				return err
-			}
-			if k := b.store.keys[id]; k != nil && (k.Owner || k.Info.Parent != "") {
-				return b.file.Errorf(at, "the root user and service accounts take no permissions of their own")
-			}
-		}
-		have, want := applyfile.Flags(b.have.Permissions[id]), applyfile.Flags(list)
-		c, differs := b.diff(permissionsPart(id), permissionsText(have), permissionsText(want), declared)
-		if !differs {
-			continue
-		}
-		extra, missing := catalog.Permission(have).Without(catalog.Permission(want)), catalog.Permission(want).Without(catalog.Permission(have))
-		at, operation, flags := phaseGrant, "AllowBucketKey", missing
-		if extra != (catalog.Permission{}) { // a later round grants the missing permissions
-			at, operation, flags = phaseRevoke, "DenyBucketKey", extra
-		}
-		b.add(at, b.call(operation, nil, adminv2.PermissionChange{BucketID: b.id, AccessKeyID: id, Permissions: new(adminv2.BucketPermChange(flags))}), c)
-	}
-	return nil
 }
 
 // pruneBuckets plans the pruning of the buckets that the file does not declare.

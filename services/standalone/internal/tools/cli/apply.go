@@ -8,10 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/apply"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
+	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 func applyCommand(c *command.CLI) *cobra.Command {
@@ -53,7 +55,7 @@ See docs/operations/apply.md.`,
 	f.BoolVar(&o.Prune, "prune", false, "remove the permissions, settings, keys and empty buckets that have left this file")
 	f.BoolVar(&check, "check", false, "validate the file and its secrets, without a store")
 	f.BoolVar(&schema, "schema", false, "print the JSON Schema of such files")
-	return cmd
+	return c.Dangerous(cmd)
 }
 
 func printSchema(cmd *cobra.Command) error {
@@ -82,10 +84,26 @@ func warn(cmd *cobra.Command, lines []string) {
 	}
 }
 
+// confirmComplianceLocks asks before the file sets or changes a default retention in compliance mode.
+func confirmComplianceLocks(c *command.CLI, cmd *cobra.Command, api *adminclient.Client, file *applyfile.File) error {
+	planned, err := apply.Run(cmd.Context(), api, file, apply.Options{DryRun: true})
+	for _, change := range planned.Changes {
+		if err == nil && change.Field == "objectLock" && strings.Contains(change.To, string(setting.Compliance)) {
+			err = c.Confirm(cmd, "Lock every new version of "+change.Resource+" "+change.To+"? Until a lock ends, not even an administrator can delete the version.")
+		}
+	}
+	return err
+}
+
 func applyFile(c *command.CLI, cmd *cobra.Command, file *applyfile.File, o apply.Options) error {
 	api, err := c.API()
 	if err != nil {
 		return err
+	}
+	if !o.DryRun && terminal.Is(cmd.InOrStdin()) {
+		if err := confirmComplianceLocks(c, cmd, api, file); err != nil {
+			return err
+		}
 	}
 	result, err := apply.Run(cmd.Context(), api, file, o)
 	if err != nil && len(result.Changes) == 0 {
