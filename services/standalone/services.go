@@ -108,6 +108,7 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 		return s.gateway(n, loose, content, adm)
 	})
 	management := sync.OnceValue(func() error { return s.management(n, adm) })
+	ready = s.thenBackUp(ready, adm, n.meta.Node())
 	finish := func(ctx context.Context) error {
 		made, err := s.complete(ctx, n, adm, before)
 		if err == nil {

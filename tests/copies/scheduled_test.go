@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -50,7 +51,14 @@ func TestScheduledBackups(t *testing.T) {
 		w.put(4)
 		must(os.Rename(disk, disk+".away"))
 		must(os.Mkdir(disk, 0o700))
-		settings = append(settings, "HANGAR_TEST_CLOCK_OFFSET=27h")
+		settings = append(settings, "HANGAR_TEST_CLOCK_OFFSET=29h")
+		s.restart(settings[2])
+		await("an overdue backup", func() error {
+			if out, _ := s.try("status"); !strings.Contains(out, "no process with HANGAR_BACKUP_TO") {
+				return errors.New(out)
+			}
+			return nil
+		})
 		s.restart(settings...)
 		s.awaitScheduled(1, adminv2.BackupFailed)
 		if out, _ := s.try("status"); !strings.Contains(out, "holds no backups") {

@@ -29,4 +29,5 @@ type BackupRun struct {
 type BackupStatus struct {
 	Last         *BackupRun `json:"last" jsonschema:"the latest run, whatever its result; null if none was recorded"`
 	LastComplete *BackupRun `json:"lastComplete" jsonschema:"the latest complete backup; null if none was recorded"`
+	Due          time.Time  `json:"due,omitzero" jsonschema:"when the next scheduled backup is due, or when the running one was last seen alive"`
 }

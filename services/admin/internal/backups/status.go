@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -60,7 +61,12 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 	if err != nil {
 		return adminv2.BackupStatus{}, err
 	}
-	return decodeBackupStatus(row)
+	status, decodeErr := decodeBackupStatus(row)
+	schedule, err := s.Schedule(ctx)
+	if status.Due = schedule.Next; schedule.Renewed.After(status.Due) {
+		status.Due = schedule.Renewed
+	}
+	return status, cmp.Or(decodeErr, err)
 }
 
 // needBackupStatus checks that every metadata node knows the table of backupStatusRow.

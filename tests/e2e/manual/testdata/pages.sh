@@ -181,11 +181,33 @@ page:sizing() { :; }
 
 page:versions() {
 	start photos backups
-	after '--versioning on'
+	after '--history 30d'
 	s3 PUT photos/2026/cat.jpg 'a cat'
 	s3 DELETE photos/2026/cat.jpg
 	after 'object restore'
 	holds photos/2026/cat.jpg 'a cat'
+}
+
+as_laptop() { AWS_ACCESS_KEY_ID=$laptop AWS_SECRET_ACCESS_KEY=$laptop_secret "$@"; }
+
+page:operations/ransomware() {
+	start photos
+	s3 PUT photos/cat.jpg 'a cat' # older than the lock, so that only the policy protects it
+	after DeleteObjectVersion
+	laptop=$(hangar --json key info laptop | json 'j["accessKeyId"]')
+	laptop_secret=$(hangar --json key info laptop --show-secret | json 'j["secretAccessKey"]')
+	fill 2027-01-31T12:00:00Z "$(python3 -Sc 'import datetime as d; print(d.datetime.now(d.timezone.utc).isoformat())')"
+	echo pay >note
+	for name in cat.jpg README.txt; do
+		as_laptop aws --endpoint-url "http://$HANGAR_S3_ADDR" s3 cp note "s3://photos/$name"
+	done
+	if as_laptop s3 DELETE 'photos/cat.jpg?versionId=null'; then fail 'the key has destroyed the history'; fi
+	holds photos/cat.jpg pay
+	confirm 'key delete'
+	confirm 'bucket rewind'
+	after 'bucket rewind'
+	holds photos/cat.jpg 'a cat'
+	if s3 GET photos/README.txt; then fail 'the ransom note is still there'; fi
 }
 
 page:operations/background() {
