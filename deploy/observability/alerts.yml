@@ -32,7 +32,11 @@ groups:
         expr: min(hangar_cluster_healthy) == 0
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "Some copies have been out of reach for a quarter of an hour"}
+        annotations: {summary: "The cluster has not been healthy for 15 minutes"}
+      - alert: HangarBackupFailed
+        expr: min by (name) (hangar_cluster_problem_start_timestamp_seconds{name=~"backup-.*"})
+        labels: {severity: warning}
+        annotations: {summary: "Backups need attention: {{ $labels.name }}"}
       - alert: HangarDirectoryFailing
         expr: hangar_blocks_directory_state{state="failing"} == 1
         for: 2m
@@ -118,7 +122,9 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.target }} has not accepted its events for an hour"}
       - alert: HangarCertificateExpires
-        expr: hangar_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: >-
+          hangar_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless hangar_certificate_expiry_timestamp_seconds - time() > hangar_certificate_lifetime_seconds / 4
         labels: {severity: warning}
         annotations: {summary: "The certificate of {{ $labels.instance }} ({{ $labels.setting }}) expires in {{ $value | humanizeDuration }}"}
       - alert: HangarCertificateNotRenewed # 5 days before a 90-day certificate expires, and 1.5 for a six-day one

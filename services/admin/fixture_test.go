@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -104,7 +105,7 @@ func start(t *testing.T) *site {
 	conn, mirror := s.join("admin", nil)
 	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(hook.Close)
-	s.svc, err = admin.New(s.ctx(), admin.Config{Addr: "127.0.0.1:0", Token: token, MetricsToken: "metrics-token", EventTargets: "orders=" + hook.URL},
+	s.svc, err = admin.New(s.ctx(), admin.Config{Addr: "127.0.0.1:0", Token: token, MetricsToken: "metrics-token", EventTargets: "orders=" + hook.URL, Alerts: alerts.Config{URL: hook.URL, Delay: time.Hour}},
 		admin.Deps{Conn: conn, Mirror: mirror, Rows: s.rows, Blocks: blocktest.NewStore(), Log: quiet, Machines: &s.machines})
 	if err != nil {
 		t.Fatal(err)

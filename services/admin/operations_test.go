@@ -106,6 +106,7 @@ func walkCluster(do doing, metaID object.NodeID) {
 	do(200, "GetClusterHistory", "", nil)
 	do(200, "GetClusterHistory", "?zone=a&place=none", nil)
 	do(200, "ListEventRoutes", "", nil)
+	do(200, "SendTestAlert", "", nil)
 	do(200, "SendTestEvent", "", m{"target": "orders"})
 	do(400, "InitCluster", "", m{"nodes": []m{}})
 	do(200, "InitCluster", "", m{"nodes": []m{}, "accessKeyId": "GKfirstaccesskey", "secretAccessKey": "thesecretofthefirstkey"})

@@ -1,6 +1,7 @@
 package copies
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -184,7 +185,8 @@ func TestAServerWithoutItsRootKeyIsNotHealthy(t *testing.T) {
 			})
 		})
 		await("the cluster's health", func() error {
-			return attempt(func() { wantIn(s.hangar("health"), "degraded", "no gateway has a root key") })
+			out, err := s.try("health")
+			return attempt(func() { wantIn(fmt.Sprint(out, err), "degraded", "no gateway has a root key", "exit status 1") })
 		})
 	})
 }

@@ -233,6 +233,7 @@ var homes = map[string][]string{
 	"github.com/twmb/franz-go":       {"services/admin/internal/notify/target"},
 	"github.com/rabbitmq/amqp091-go": {"services/admin/internal/notify/target"},
 	"github.com/eclipse/paho.golang": {"services/admin/internal/notify/target"},
+	"github.com/wneessen/go-mail":    {"services/admin/internal/notify/target"},
 	"github.com/gomodule/redigo":     {"services/admin/internal/notify/target"},
 	"github.com/letsencrypt/pebble":  {"shared/cluster/acmecert/acmetest"},
 	"github.com/miekg/dns":           {"shared/cluster/acmecert/acmetest"},

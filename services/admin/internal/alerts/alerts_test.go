@@ -90,6 +90,11 @@ func TestMessages(t *testing.T) {
 			p.during(time.Hour)
 			p.want(t, began+", no-quorum", ended+", no-quorum")
 		},
+		"the death of a node resolves none of its problems": func(t *testing.T, p *process) {
+			p.during(time.Hour, adminv2.Problem{Name: "disk-failing", Subject: down(1).Subject})
+			p.during(time.Hour, down(1))
+			p.want(t, "Problem: disk-failing", began)
+		},
 		"a rolling restart is silent": func(t *testing.T, p *process) {
 			for node := range 30 {
 				p.during(45*time.Second, down(node%10))

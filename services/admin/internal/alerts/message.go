@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-json-experiment/json"
+	"encoding/json"
 
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -47,6 +47,9 @@ func describe(c changes) payload {
 		return all
 	}
 	p := payload{Began: section("Problem", c.began, true, true), Ended: section("Resolved", c.ended, true, false), Open: section("Still open", c.open, false, true)}
+	if len(p.Ended) > 0 && slices.ContainsFunc(slices.Concat(p.Began, p.Open), func(p adminv2.Problem) bool { return p.Name == nodeDown }) {
+		text.WriteString("Machines that are down cannot be checked, so a resolved problem may return with them.\n\n")
+	}
 	p.Title, p.Text = strings.Join(titles, "; "), text.String()
 	return p
 }

@@ -11,6 +11,7 @@ import (
 )
 
 const (
+	nodeDown = "node-down"
 	// flapMemory is how long an ended problem is remembered, to recognize its return.
 	flapMemory = 24 * time.Hour
 	// maxFlapDoublings limits the wait before the end of a recurring problem is reported.
@@ -75,6 +76,9 @@ func (t *tracker) observe(current []adminv2.Problem, now time.Time) {
 		i.Problem, i.lastSeen, present[i] = p, now, true
 	}
 	for _, i := range t.incidents {
+		if i.reported > 0 && slices.ContainsFunc(current, func(p adminv2.Problem) bool { return p.Name == nodeDown && p.Subject == i.Subject }) {
+			i.lastSeen = now // a node that is down reports no problems, but still has them
+		}
 		if i.present = present[i]; i.reported == 0 && i.lasted < t.delay && t.ended(i, now) {
 			i.lasted = 0 // too brief to report
 		}

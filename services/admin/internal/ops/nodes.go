@@ -21,7 +21,7 @@ const (
 	// for the others of its process, and for what these do not offer for all that do.
 	ThisNode = "self"
 
-	// ServiceGateway and ServiceAdmin are the services that keep no data.
+	// ServiceMeta and ServiceBlocks store data; the other services do not.
 	ServiceMeta    = catalog.ServiceMeta
 	ServiceBlocks  = catalog.ServiceBlocks
 	ServiceGateway = "gateway"

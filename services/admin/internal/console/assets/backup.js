@@ -2,7 +2,7 @@
 import { el, get, bytes, plural, ago } from './lib.js';
 import { icon } from './chart.js';
 
-const staleAfter = 7 * 24 * 3600 * 1000;
+const staleAfter = 8 * 24 * 3600 * 1000; // as for the problem backup-overdue
 
 const when = (run) => el('time', { datetime: run.ended, title: new Date(run.ended).toLocaleString() }, ago(run.ended));
 const contents = (run) => [`${plural(run.objects || 0, 'object')}, ${bytes(run.bytes || 0)}, in `, el('code', {}, run.destination), '.'];

@@ -105,9 +105,13 @@ func printProblems(p *terminal.Page, problems []adminv2.Problem, notes []string)
 			p.Line("  Next step: ", problem.NextStep)
 		}
 	}
+	label := "Advice: "
+	if problems == nil {
+		label = "Warning: "
+	}
 	for _, note := range notes {
 		if !listed(problems, note) {
-			p.Line(terminal.Warn("Warning: " + note))
+			p.Line(terminal.Warn(label + note))
 		}
 	}
 }
