@@ -27,6 +27,8 @@ type accessScenario struct {
 	objects []string
 	// exact restricts policies to prefixes without conditions, for which the list must be exact.
 	exact bool
+	// padding is the number of additional resources in each statement.
+	padding int
 }
 
 const scenarioSecret = "secret-of-all-scenario-keys"
@@ -43,7 +45,11 @@ func (a *accessScenario) policy(t *testing.T, ofBucket bool) json.RawMessage {
 		if !a.exact {
 			pattern = a.oneOf(pattern, pattern, pattern, "*.jpg", "pub/a.???", "top.txt", "${aws:SecureTransport}/*")
 		}
-		s[a.oneOf("Resource", "Resource", "Resource", "NotResource").(string)] = []string{fmt.Sprint(arn, "/", pattern), arn}[:1+a.IntN(2)]
+		resources := []string{fmt.Sprint(arn, "/", pattern), arn}[:1+a.IntN(2)]
+		for i := range a.padding {
+			resources = append(resources, fmt.Sprint(arn, "/unused", i, "/*"))
+		}
+		s[a.oneOf("Resource", "Resource", "Resource", "NotResource").(string)] = resources
 		if !a.exact && a.IntN(3) == 0 {
 			s["Condition"] = json.RawMessage(a.oneOf(`{"IpAddress":{"aws:SourceIp":"127.0.0.0/8"}}`, `{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`,
 				`{"Bool":{"aws:SecureTransport":"false"}}`, `{"StringLike":{"s3:prefix":"pub/*"}}`, `{"StringEquals":{"s3:ExistingObjectTag/shared":"yes"}}`,
@@ -156,6 +162,9 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 	for seed := range uint64(harness.Size(24, 400)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			a := &accessScenario{Rand: rand.New(rand.NewPCG(seed, 0)), s: s, bucket: fmt.Sprint("seed", seed), exact: seed%3 == 0}
+			if seed%6 == 1 {
+				a.padding = 55 // too many to analyze one by one
+			}
 			a.create(t)
 			var list adminv2.BucketAccess
 			var info adminv2.BucketInfo

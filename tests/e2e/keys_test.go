@@ -90,7 +90,7 @@ func TestKeyOfAFolderBelongsToItsBucket(t *testing.T) {
 	}
 	use(bucket, "NoSuchKey")
 	for _, args := range [][]string{{"bucket", "info", bucket}, {"key", "info", k.ID}} {
-		if out := hangarOn(t, s, 0, args...); !strings.Contains(out, "read+write in in/") {
+		if out := hangarOn(t, s, 0, args...); !strings.Contains(out, "read, write in in/") {
 			t.Errorf("%v does not say so: %s", args, out)
 		}
 	}

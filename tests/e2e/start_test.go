@@ -223,7 +223,7 @@ func TestCommandLine(t *testing.T) {
 		"bucket list":            "cli-bucket",
 		"bucket info cli-bucket": id,
 		"key list":               "cli-key",
-		"key info " + id:         "read+write",
+		"key info " + id:         "read, list, write",
 		"status":                 "meta",
 		"health":                 "healthy",
 		"layout show":            "Layout version 1",

@@ -149,9 +149,9 @@ type Ask struct {
 
 	// seen is what was found out about conditions for the same request.
 	seen *policy.Seen
-	// bound and keyIsPrefix make the Ask stand for a set of requests: see policy.Request.
-	bound       policy.Bound
-	keyIsPrefix bool
+	// These fields make the Ask stand for a set of requests: see policy.Request.
+	bound                     policy.Bound
+	keyIsPrefix, wholeSubtree bool
 	// allowedBy, if not nil, collects the rules that allow the request.
 	allowedBy *[]Rule
 }

@@ -13,7 +13,7 @@ type Action struct {
 	// OnObject is set if the action applies to an object or a K2V partition, and not to the bucket.
 	OnObject bool
 	// Class is read, list, write or administer. It is empty for actions that access lists omit,
-	// because they only read settings or need the id of a multipart upload.
+	// because they only read settings, need the id of a multipart upload, or need a listed action too.
 	Class string
 }
 
@@ -36,7 +36,8 @@ var Actions = slices.Concat(
 		s3:PutBucketNotification s3:PutBucketObjectLockConfiguration s3:PutBucketOwnershipControls s3:PutBucketPublicAccessBlock
 		s3:PutBucketTagging s3:PutBucketVersioning s3:PutBucketWebsite s3:DeleteBucketWebsite s3:PutEncryptionConfiguration
 		s3:PutLifecycleConfiguration s3:PutReplicationConfiguration s3:PutAccelerateConfiguration s3:PutBucketRequestPayment`),
-	actions("administer", Lift, true, "s3:BypassGovernanceRetention s3:PutObjectLegalHold s3:ReplicateObject s3:ReplicateDelete s3:ReplicateTags"),
+	actions("administer", Lift, true, "s3:BypassGovernanceRetention s3:PutObjectLegalHold"),
+	actions("", Lift, true, "s3:ReplicateObject s3:ReplicateDelete s3:ReplicateTags"),
 	actions("", Read, true, "s3:ListMultipartUploadParts s3:GetObjectAttributes s3:GetObjectVersionAttributes"),
 	actions("", Write, true, "s3:AbortMultipartUpload"),
 	actions("", Any, false, "s3:HeadBucket s3:GetBucketLocation"),

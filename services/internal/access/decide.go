@@ -51,7 +51,8 @@ func decideAct(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Doc
 }
 
 func policyRequest(b *catalog.Bucket, k *catalog.Key, ask *Ask, act *Act, names []string) policy.Request {
-	r := policy.Request{Action: act.Action, Key: act.Key, Facts: act.Facts, Buckets: names, Seen: ask.seen, Bound: ask.bound, KeyIsPrefix: ask.keyIsPrefix}
+	r := policy.Request{Action: act.Action, Key: act.Key, Facts: act.Facts, Buckets: names, Seen: ask.seen}
+	r.Bound, r.KeyIsPrefix, r.WholeSubtree = ask.bound, ask.keyIsPrefix, ask.wholeSubtree
 	if names != nil {
 		r.BucketID = b.ID.String()
 	}

@@ -73,14 +73,23 @@ func (s Simulation) Prefixes(b *catalog.Bucket, facts func(string) []string) []s
 	}
 	all = append(all, "")
 	slices.Sort(all)
-	return slices.Compact(all)
+	resources := len(all)
+	if all = slices.Compact(all); resources*len(all) > maxPrefixMatches {
+		return all[:1]
+	}
+	return all
 }
 
-// Rules returns the rules that possibly or certainly allow an action below one of the prefixes from
-// Simulation.Prefixes.
-func (s Simulation) Rules(b *catalog.Bucket, a Action, prefix string, facts func(string) []string, bound policy.Bound) (rules []Rule) {
+// maxPrefixMatches bounds the product of resources and prefixes, because bucket owners write the
+// policies. Beyond it, the bucket is analyzed as a whole, which is correct but less precise.
+const maxPrefixMatches = 2500
+
+// Rules returns the rules that possibly or certainly allow an action below prefixes[i]. The list is
+// the result of Simulation.Prefixes.
+func (s Simulation) Rules(b *catalog.Bucket, a Action, prefixes []string, i int, facts func(string) []string, bound policy.Bound) (rules []Rule) {
 	ask := Ask{
-		Bucket: b.ID.String(), Need: a.Need, Action: a.Name, Key: prefix, Facts: facts, bound: bound, keyIsPrefix: a.OnObject, allowedBy: &rules,
+		Bucket: b.ID.String(), Need: a.Need, Action: a.Name, Key: prefixes[i], Facts: facts,
+		bound: bound, keyIsPrefix: a.OnObject, wholeSubtree: len(prefixes) == 1, allowedBy: &rules,
 		Site: s.Key == nil && a.Name == "s3:GetObject", Listed: a.ByObjectACL() && bound == policy.Possibly,
 	}
 	if s.Key == nil && a.Signed() || decide(s.View, b, s.Key, s.limit, &ask).refused() {

@@ -62,7 +62,7 @@ type AccessGrant struct {
 	Summary     string     `json:"summary" jsonschema:"the access in words"`
 	Rule        AccessRule `json:"rule"`
 	Permissions []string   `json:"permissions" jsonschema:"the classes of the actions: read, list, write or administer"`
-	Actions     []string   `json:"actions"`
+	Actions     []string   `json:"actions,omitempty" jsonschema:"absent in descriptions of buckets and keys, as is the statement"`
 	Prefixes    []string   `json:"prefixes" jsonschema:"object key prefixes; the empty prefix is the whole bucket"`
 	Except      []string   `json:"except,omitempty" jsonschema:"excluded prefixes; the longest match in both lists decides"`
 	Conditional bool       `json:"conditional" jsonschema:"the access depends on the request or the object"`

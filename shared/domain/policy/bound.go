@@ -68,7 +68,8 @@ func (s *statement) matchesResource(t *template, name *matchText, r *Request) (f
 		return true, true
 	}
 	prefix, wildcard := p.literalPrefix()
-	some := name.text == prefix || (wildcard || !whole) && strings.HasPrefix(name.text, prefix)
+	some := name.text == prefix || (wildcard || !whole) && strings.HasPrefix(name.text, prefix) ||
+		r.KeyIsPrefix && r.WholeSubtree && strings.HasPrefix(prefix, name.text)
 	return some && r.Bound.assumesApplies(s.deny) != s.exceptResources, whole || r.Bound == Possibly
 }
 

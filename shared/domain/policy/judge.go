@@ -46,8 +46,8 @@ type Request struct {
 	// Bound, if set, makes the request stand for a set of requests.
 	Bound Bound
 	// KeyIsPrefix, together with Bound, makes Key stand for the objects below one of the prefixes
-	// from Document.Prefixes, except for the objects below a longer one.
-	KeyIsPrefix bool
+	// from Document.Prefixes, except for the objects below a longer one. WholeSubtree includes those.
+	KeyIsPrefix, WholeSubtree bool
 }
 
 // Judged is the value that Request.Facts returns for a condition key that was already evaluated for

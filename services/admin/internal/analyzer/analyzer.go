@@ -19,18 +19,27 @@ import (
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-// Analyzer analyzes one snapshot of the control state. It is safe for concurrent use.
+// Analyzer analyzes one snapshot of the control state. It is not safe for concurrent use.
 type Analyzer struct {
-	view *control.View
-	now  time.Time
+	// Brief omits the actions and the statement of each grant.
+	Brief bool
+	view  *control.View
+	now   time.Time
 	// Keys returns the callers for all access keys.
 	Keys     func() []Caller
 	policies func() map[string]*catalog.NamedPolicy
+	// origins caches the results of originsOf.
+	origins map[keyRule]string
+}
+
+type keyRule struct {
+	keyID string
+	rule  access.Rule
 }
 
 // New returns an Analyzer. The callback returns the policies that can be attached to keys.
 func New(v *control.View, now time.Time, policies func() map[string]*catalog.NamedPolicy) *Analyzer {
-	a := &Analyzer{view: v, now: now, policies: sync.OnceValue(policies)}
+	a := &Analyzer{view: v, now: now, policies: sync.OnceValue(policies), origins: map[keyRule]string{}}
 	a.Keys = sync.OnceValue(func() (all []Caller) {
 		for _, k := range v.Keys() {
 			all = append(all, a.Key(k))
@@ -99,6 +108,9 @@ func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Cal
 			}
 			p.Inactive = cmp.Or(p.Inactive, "policies override its bucket permission")
 		}
+		for j := 0; a.Brief && j < len(p.Grants); j++ {
+			p.Grants[j].Actions = nil
+		}
 		out.Principals = append(out.Principals, p)
 	}
 	return out, nil
@@ -138,7 +150,7 @@ func (a *Analyzer) Remaining(ctx context.Context, b *catalog.Bucket, k *catalog.
 
 // Public summarizes anonymous access to a bucket. It returns nil for a private bucket.
 func Public(v *control.View, b *catalog.Bucket) *adminv2.PublicAccess {
-	grants := (&Analyzer{view: v}).grants(access.Simulation{View: v}, b)
+	grants := (&Analyzer{view: v, Brief: true}).grants(access.Simulation{View: v}, b)
 	if len(grants) == 0 {
 		return nil
 	}
@@ -157,13 +169,24 @@ func Public(v *control.View, b *catalog.Bucket) *adminv2.PublicAccess {
 	return p
 }
 
-// describe names a rule. A statement of the merged policy of k is traced back to the attached
-// policy that contains it.
+// describe names a rule that applies to the key k.
 func (a *Analyzer) describe(r access.Rule, k *catalog.Key) adminv2.AccessRule {
-	out := adminv2.AccessRule{Mechanism: string(r.Mechanism), Name: r.String(), Statement: r.Statement.JSON()}
-	if r.Mechanism != access.AttachedPolicy {
-		return out
+	out := adminv2.AccessRule{Mechanism: string(r.Mechanism), Name: r.String()}
+	if !a.Brief {
+		out.Statement = r.Statement.JSON()
 	}
+	if r.Mechanism == access.AttachedPolicy {
+		id := keyRule{k.ID, r}
+		if a.origins[id] == "" {
+			a.origins[id] = cmp.Or(a.originsOf(r, k), out.Name)
+		}
+		out.Name = a.origins[id]
+	}
+	return out
+}
+
+// originsOf traces a statement of the merged policy of k back to the attached policies.
+func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) string {
 	var origins []string
 	search := func(names []string, via string) {
 		for _, name := range names {
@@ -184,8 +207,7 @@ func (a *Analyzer) describe(r access.Rule, k *catalog.Key) adminv2.AccessRule {
 			search(g.Policies, fmt.Sprintf(" of the group %q", name))
 		}
 	}
-	out.Name = cmp.Or(strings.Join(origins, "; "), out.Name)
-	return out
+	return strings.Join(origins, "; ")
 }
 
 func appendNew(list []string, more ...string) []string {

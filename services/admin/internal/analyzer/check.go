@@ -60,7 +60,9 @@ func (r *simulatedRequest) fact(key string) []string {
 			}
 		}
 	}
-	r.evaluated[key] = append([]string{}, values...)
+	if _, settable := policy.ConditionKey(key); settable {
+		r.evaluated[key] = append([]string{}, values...)
+	}
 	return values
 }
 

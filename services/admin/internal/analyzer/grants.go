@@ -72,12 +72,12 @@ func unknownFacts(s access.Simulation, action string) func(string) []string {
 func evaluate(s access.Simulation, b *catalog.Bucket, action access.Action, prefixes []string) (sources []source, covered map[source]map[string]bool) {
 	covered = map[source]map[string]bool{}
 	facts := unknownFacts(s, action.Name)
-	for _, prefix := range prefixes {
-		possible := s.Rules(b, action, prefix, facts, policy.Possibly)
+	for i, prefix := range prefixes {
+		possible := s.Rules(b, action, prefixes, i, facts, policy.Possibly)
 		if len(possible) == 0 {
 			continue
 		}
-		certain := s.Rules(b, action, prefix, facts, policy.Certainly)
+		certain := s.Rules(b, action, prefixes, i, facts, policy.Certainly)
 		for _, rule := range possible {
 			from := source{rule, !slices.Contains(certain, rule)}
 			if covered[from] == nil {

@@ -87,6 +87,7 @@ func extend[T any](o *operation, add func(call, []T) error) {
 
 func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
 	a := c.analyzer()
+	a.Brief = true
 	for i := range infos {
 		if b := c.s.ops.View().Resolve(nil, string(infos[i].ID)); b != nil {
 			found, err := a.Bucket(c.ctx, b, a.Keys()...)
@@ -101,6 +102,7 @@ func addBucketAccess(c call, infos []adminv2.BucketInfo) error {
 
 func addKeyAccess(c call, infos []adminv2.KeyInfo) (err error) {
 	v, a := c.s.ops.View(), c.analyzer()
+	a.Brief = true
 	buckets, lastUse := v.Buckets(), func(*catalog.Key) *adminv2.KeyUse { return nil }
 	if c.Method() == http.MethodGet { // a revocation does not wait for nodes that are down
 		lastUse = c.s.ops.Reports.KeyUse(c.ctx)

@@ -29,6 +29,9 @@ func (o *Options) RecordDenial(r *httpd.Request, e *Error, err error) {
 			}
 		}
 	}
+	if d.Reason == "" && e.Detail == "" && e.Cause != nil {
+		d.Reason = e.Text() + " (" + e.Cause.Error() + ")"
+	}
 	d.Reason = cmp.Or(d.Reason, e.Text())
 	r.Denial = &d
 }

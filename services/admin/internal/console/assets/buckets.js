@@ -98,13 +98,20 @@ async function createOwn() {
 
 const everything = { read: true, write: true, owner: true };
 
+// warnOfLockBypass names the keys that policies or ownership let administer a new, locked bucket.
+async function warnOfLockBypass(id) {
+  const { access: all = [] } = await get('GetBucketInfo', { id, access: true });
+  const keys = all.filter((p) => p.grants?.some((g) => g.permissions.includes('administer'))).map((p) => p.name);
+  if (keys.length > 0) note(`${plural(keys.length, 'key')} can administer the bucket and may bypass its lock: ${keys.slice(0, 5).join(', ')}`, true);
+}
+
 async function create() {
   const keys = may('ListKeys') && may('AllowBucketKey') ? await get('ListKeys') : [];
   const v = await form('New bucket', [nameField,
     may('CreateKey') && may('AllowBucketKey') && ['make', 'Create a key for the bucket', { type: 'checkbox' }, 'The key gets the name of the bucket. The secret key is shown next.'],
     keys.length > 0 && ['key', 'Access for an existing key', [['', 'None yet'], ...keys.filter((k) => !k.expired).map((k) => [k.id, label(k, keys)])], 'To read and write. Without Object Lock, also to change settings.'],
     ['versioning', 'Versioning', { type: 'checkbox' }, 'Overwritten and deleted files can be restored.'],
-    ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'The keys from this dialog cannot delete locked versions, so ransomware that steals them cannot either. Administrators and keys with the owner permission can. Empty for no lock.'],
+    ['lock', 'Object Lock: days for which new objects cannot be deleted', { type: 'number', min: 1 }, 'The new key cannot delete locked versions, so ransomware that steals it cannot either. Administrators and keys with the owner permission can. Empty for no lock.'],
     ['public', 'Public', { type: 'checkbox' }, 'Anyone can read files by their address, without a key.'],
     ['quota', 'Quota', { reads: size, placeholder: '500GB' }, 'Empty for no limit.'],
   ], 'Create', async (values) => ({ ...values, bucket: await post('CreateBucket', { globalAlias: values.name }) }));
@@ -121,6 +128,7 @@ async function create() {
     const made = v.make && await post('CreateKey', { name: v.name });
     for (const accessKeyId of [made?.accessKeyId, v.key].filter(Boolean)) await post('AllowBucketKey', { bucketId: id, accessKeyId, permissions: { ...everything, owner: !v.lock } });
     if (made) await secret(made, v.name);
+    if (v.lock && may('GetBucketInfo')) await warnOfLockBypass(id);
     note(['Bucket ', named(v.name), ' created.']);
   } catch (e) {
     note(['Bucket ', named(v.name), ' was created, but its settings or keys are incomplete: ', e.message], true);
@@ -142,8 +150,8 @@ function grants(b, id, again) {
     const all = may('ListKeys') ? await get('ListKeys') : [];
     await checkAccess(id, all.map((k) => [k.id, label(k, all)]));
   };
-  const columns = [{ title: 'Who', class: 'name', cell: (k) => !k.id ? named(principalName(k)) : may('GetKeyInfo') ? el('a', { href: link('keys', k.id) }, k.name) : k.name, by: (k) => k.id ? k.name : '' },
-    { title: 'Access', class: 'name', cell: grantLines },
+  const columns = [{ title: 'Who', class: 'name narrow', cell: (k) => !k.id ? named(principalName(k)) : may('GetKeyInfo') ? el('a', { href: link('keys', k.id) }, k.name) : k.name, by: (k) => k.id ? k.name : '' },
+    { title: 'Access', class: 'name narrow', cell: grantLines },
     { title: '', cell: (k) => may('DenyBucketKey') && k.id && el('button', { class: 'plain bad', 'aria-label': 'Revoke access of ' + k.name, onclick: () => attempt(() => revoke(k)) }, 'Revoke') }];
   return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Access'), el('span', { class: 'end row' }, may('CheckAccess') && el('button', { onclick: () => attempt(check) }, 'Check access'),
     may('CreateKey') && may('AllowBucketKey') && el('button', { onclick: async () => { if (await createKey({ id, name: nameOf(b) })) again(); } }, 'New key'),
