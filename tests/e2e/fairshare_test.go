@@ -69,9 +69,13 @@ func awaitActive(t testing.TB, s *harness.Server, done func(active float64) bool
 func (r *sharingRig) occupy(t testing.TB) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
+	const downloads = slowConnections / 3
 	for i := range slowConnections {
+		if i == downloads { // a download needs a free request slot to begin
+			awaitActive(t, r.Server, func(active float64) bool { return active >= downloads })
+		}
 		w := &wireRequest{method: "GET", target: objectPath("large")}
-		if i%3 != 0 {
+		if i >= downloads {
 			w = &wireRequest{method: "PUT", target: objectPath(fmt.Sprint("slow/", i)), length: 16 << 20, payload: unsigned}
 		}
 		clients.Go(func() {
@@ -80,7 +84,7 @@ func (r *sharingRig) occupy(t testing.TB) (stop func()) {
 			}
 		})
 	}
-	awaitActive(t, r.Server, func(active float64) bool { return active >= requestsPerKey+slowConnections/3 })
+	awaitActive(t, r.Server, func(active float64) bool { return active >= requestsPerKey+downloads })
 	return func() {
 		cancel()
 		clients.Wait()

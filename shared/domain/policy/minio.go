@@ -50,7 +50,7 @@ func joinWithPrincipals(texts [][]byte, edit func(map[string]json.RawMessage) (b
 		Statement []map[string]json.RawMessage
 	}{currentVersion, []map[string]json.RawMessage{}}
 	for _, text := range texts {
-		statements, err := minioStatements(text)
+		statements, err := minioStatements(Respell(text))
 		if err != nil {
 			return nil, err
 		}

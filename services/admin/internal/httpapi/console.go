@@ -90,7 +90,8 @@ func issuerOf(ticket console.Session) console.Session {
 // console registers the web interface.
 func (s *Server) console() {
 	load := sync.OnceValues(console.Files) // many processes never show the console
-	toConsole := func(c *fiber.Ctx) error { return c.Redirect(consolePath, http.StatusFound) }
+	// All references are relative, so that a proxy can serve the console under any path.
+	toConsole := func(c *fiber.Ctx) error { return c.Redirect("."+consolePath, http.StatusFound) }
 	s.app.Get("/", toConsole)
 	s.app.Get("/console", toConsole)
 	s.app.Get(consolePath+"enter", s.redeemTicket)
@@ -262,7 +263,7 @@ func (s *Server) redeemTicket(c *fiber.Ctx) error {
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	c.Set("Referrer-Policy", "no-referrer")
 	c.Set(fiber.HeaderContentType, fiber.MIMETextHTMLCharsetUTF8)
-	return c.SendString(`<!DOCTYPE html><meta charset="utf-8"><meta http-equiv="refresh" content="0;url=` + consolePath + `"><title>Hangar</title><link rel="icon" href="data:,">`)
+	return c.SendString(`<!DOCTYPE html><meta charset="utf-8"><meta http-equiv="refresh" content="0;url=./"><title>Hangar</title><link rel="icon" href="data:,">`)
 }
 
 type signIn struct {
