@@ -110,18 +110,23 @@ func TestFailedBackup(t *testing.T) {
 		must(t, os.Rename(disk+".unmounted", disk))
 		hangar(t, s.Admin, 0, "backup", disk)
 	}}.run(in, s.Admin)
+
+	hangar(t, s.Admin, 2, "backup", disk, "--key-file", disk+".key")
+	if out := hangar(t, s.Admin, 1, "health", "--strict"); !strings.Contains(out, "backup-failed") {
+		t.Errorf("after a backup without its key file: %s", out)
+	}
 }
 
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	in, dir := newInbox(t), t.TempDir()
-	if err := tmpfs.Mount(dir, "128m"); err != nil {
+	if err := tmpfs.Mount(dir, "256m"); err != nil {
 		t.Skip("mounting a file system needs root:", err)
 	}
 	t.Cleanup(func() { tmpfs.Unmount(dir) })
-	s := harness.StartOn(t, filepath.Join(dir, "data"), append(in.env, "HANGAR_BLOCKS_RESERVE_MIB=8", "HANGAR_META_RESERVE_MIB=64")...)
+	s := harness.StartOn(t, filepath.Join(dir, "data"), append(in.env, "HANGAR_BLOCKS_RESERVE_MIB=64", "HANGAR_META_RESERVE_MIB=64")...)
 	filler := filepath.Join(dir, "filler")
-	if err := os.WriteFile(filler, make([]byte, 128<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+	if err := os.WriteFile(filler, make([]byte, 256<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("filling the disk: %v", err)
 	}
 	drill{problem: "read-only", exit: 1, status: http.StatusOK, repair: func() { must(t, os.Remove(filler)) }}.run(in, s.Admin)

@@ -3,6 +3,7 @@ package backupcmd
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/backup"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
 
@@ -58,11 +60,15 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 			if o.Level = releaseLevels[o.release]; o.Level == 0 && o.release != "" {
 				return command.UsageError(errors.New("--for-release is 0.3 or 1.0"))
 			}
+			maintenance := o.verifyOnly || o.pruneOnly || len(o.forget) > 0
 			j, err := newJob(c, cmd, args[0])
 			if err != nil {
+				if !maintenance {
+					recordSetupFailure(c, cmd, args[0], err)
+				}
 				return err
 			}
-			if o.verifyOnly || o.pruneOnly || len(o.forget) > 0 {
+			if maintenance {
 				return j.maintain(o)
 			}
 			return j.backUp(o)
@@ -80,6 +86,14 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 	f.String(backupKeyFlag, "", "encrypt the backups with the key in this file")
 	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget")
 	return cmd
+}
+
+// recordSetupFailure reports a backup that could not start, for example without its key file.
+func recordSetupFailure(c *command.CLI, cmd *cobra.Command, destination string, failure error) {
+	report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: destination, Error: failure.Error()}
+	if _, err := c.Post(cmd, "RecordBackup", nil, report); err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: hangar health will not show this failure:", terminal.Clean(err.Error()))
+	}
 }
 
 func (j *job) backUp(o backupFlags) error {
