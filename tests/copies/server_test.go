@@ -192,7 +192,7 @@ func (s *server) restart(env ...string) {
 // wipe kills the server and deletes all its data.
 func (s *server) wipe() {
 	s.signal(syscall.SIGKILL)
-	for _, folder := range append(value(glob.In(s.path("."), "disk*")), s.path("data"), s.path("state")) {
+	for _, folder := range append(value(glob.In(s.dir, s.name+"-disk*")), s.path("data"), s.path("state")) {
 		must(os.RemoveAll(folder))
 	}
 }

@@ -107,6 +107,9 @@ admin:
 backup:
   env: {}
   resources: {requests: {cpu: 50m, memory: 128Mi}, limits: {memory: 1Gi}}
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
 
 nats:
   replicas: 3 # 1, 3 or 5

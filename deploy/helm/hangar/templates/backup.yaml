@@ -1,6 +1,6 @@
 {{- /* The one process that runs the daily backups of a cluster. */}}
-{{- $values := .Values.backup | default dict }}
-{{- if or $values.env $values.envFrom }}
+{{- $values := get .Values "backup" | default dict }}
+{{- if or (get $values "env") (get $values "envFrom") }}
 {{- if eq .Values.mode "single" }}{{ fail "in mode single, set HANGAR_BACKUP_TO in server.env instead of backup.env" }}{{ end }}
 {{- $of := dict "root" . "service" "backup" "suffix" "backup" "image" "hangar-admin" "values" $values }}
 apiVersion: apps/v1
