@@ -34,7 +34,7 @@ func corruptAndScrub(t *testing.T, s *harness.Server, bodies ...[]byte) {
 		writeFile(t, path, data)
 	}
 	s.Restart()
-	hangarOn(t, s, 0, "repair", "scrub", "--wait")
+	hangarOn(t, s, 0, "repair", "scrub", "start", "--wait")
 }
 
 // wantLost checks the list of lost versions, given as "bucket/key version".

@@ -1,12 +1,14 @@
 package blockrpc_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // TestAFullWitnessRefusesAtOnce checks that a write fails before its timeout if the witness node's
@@ -28,5 +30,24 @@ func TestAFullWitnessRefusesAtOnce(t *testing.T) {
 		if gone && !fault.Is(err, fault.StorageFull) || !gone && err != nil {
 			t.Fatalf("keeper gone: %v: %v", gone, err)
 		}
+	}
+}
+
+// A restore sends a block only after Reference has failed with NotFound.
+func TestReferenceToALostBlockIsNotFoundWithAWitness(t *testing.T) {
+	c := newCluster(t, 3, 3, nil, blockrpc.Options{})
+	ring := ringOf(c.ids, 3)
+	ring.Witness = c.ids[2]
+	c.ring.Store(ring)
+	for _, n := range c.nodes {
+		n.Before(func(_ context.Context, op string) error {
+			if op == "get" {
+				return fault.New(fault.Corrupt, "bit rot")
+			}
+			return nil
+		})
+	}
+	if err := c.Reference(t.Context(), blocktest.Owner(), []object.Hash{{1}}); !fault.Is(err, fault.NotFound) {
+		t.Errorf("got %v, want NotFound", err)
 	}
 }
