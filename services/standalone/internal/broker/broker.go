@@ -79,6 +79,7 @@ func Users() []User {
 			{of("blocks.n", "get", "list", "digests", "confirm"), "fetch from and compare with other replicas"},
 			{[]string{"hangar.blocks.all.release"}, "hint that blocks have lost their owner"},
 			{rows(), "check that block owners exist"},
+			{of("meta.n", "scan"), "list block owners to rebuild the index"},
 			{[]string{"$SRV.STATS.hangar-blocks"}, "detect a newer control state"},
 			{answers("gateway", "blocks", "admin"), "answer block requests"},
 		}, Subscribe: []Rule{{serves("blocks", "p", "n", "all"), "serve blocks, peers and operators"}}},
