@@ -124,6 +124,9 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 			*allowing = append(*allowing, Statement{d.text, s.index, s.sid})
 		}
 	}
+	if verdict == Allowed && d.minio && !d.permitsObjectACL(r) {
+		verdict = Silent
+	}
 	return verdict, Statement{}
 }
 

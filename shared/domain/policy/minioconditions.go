@@ -34,16 +34,22 @@ func minioValues(key string, values []string, r *Request) [][]string {
 	const existing, requested = "s3:existingobjecttag/", "s3:requestobjecttag/"
 	all := [][]string{values}
 	// MinIO has one set of tags for both keys: the object's in a read, and otherwise the request's.
-	reads := func() bool {
-		source := r.values("s3:x-amz-copy-source")
-		return slices.Contains(readsTagsInMinIO, strings.Replace(r.Action, "Version", "", 1)) && (len(source) == 0 || isUnknown(source))
+	// In a copy it sees neither the tags of the source nor those that are copied from it.
+	tags := strings.Contains(key, "objecttag")
+	reads := tags && slices.Contains(readsTagsInMinIO, strings.Replace(r.Action, "Version", "", 1))
+	if tags {
+		if source := r.values("s3:x-amz-copy-source"); len(source) > 0 && !isUnknown(source) {
+			all, reads = append(all, nil), false
+		}
 	}
 	switch {
+	case key == "s3:requestobjecttagkeys" && !reads:
+		return all
 	case len(values) == 0 && slices.Contains(emptyInMinIO, key):
 		return [][]string{{""}}
-	case strings.HasPrefix(key, existing) && !reads():
+	case strings.HasPrefix(key, existing) && !reads:
 		return append(all, r.values(requested+key[len(existing):]))
-	case strings.HasPrefix(key, requested) && reads():
+	case strings.HasPrefix(key, requested) && reads:
 		return append(all, r.values(existing+key[len(requested):]))
 	case key == "s3:x-amz-content-sha256" && !slices.Contains(r.values("s3:authtype"), "REST-HEADER"),
 		key == "s3:object-lock-remaining-retention-days" && r.Action != "s3:PutObjectRetention":
@@ -90,6 +96,18 @@ func (s *statement) matchesInMinIO(fits bool, t *template, name string, r *Reque
 	return fits
 }
 
+// permitsObjectACL is false for a request on an object's ACL that only a wildcard allows, unless the
+// policy also allows the action on the bucket policy that MinIO checks instead.
+func (d *Document) permitsObjectACL(r *Request) bool {
+	verb, rest, _ := strings.Cut(r.Action, "Object")
+	if !strings.HasSuffix(rest, "Acl") || strings.Contains(d.text, r.Action) || len(r.values("s3:objectcreationoperation")) > 0 || r.MinIOAction != "" {
+		return true
+	}
+	instead := *r
+	instead.Action, instead.Key, instead.KeyIsPrefix = verb+"BucketPolicy", "", false
+	return d.Judge(&instead) == Allowed
+}
+
 func (t *template) hasWildcard() bool {
 	wild := func(p pattern) bool { return len(p) > 1 || len(p) == 1 && p[0].runes != nil }
 	return wild(t.fixed) || slices.ContainsFunc(t.parts, func(p part) bool { return wild(p.pattern) })
@@ -102,7 +120,7 @@ func (d *Document) StricterThanMinIO() string {
 	for _, s := range d.statements {
 		for _, c := range s.conditions {
 			name, r := c.key.name, &Request{}
-			uncertain := name == "aws:principaltype" && !s.anonymous || name == "s3:x-amz-content-sha256" || strings.Contains(name, "objecttag/")
+			uncertain := name == "aws:principaltype" && !s.anonymous || name == "s3:x-amz-content-sha256" || strings.Contains(name, "objecttag")
 			differs := c.negated && c.qualifier != single || c.holdsFor(nil, r) != c.compareAsMinIO(minioValues(name, nil, r)[0], r)
 			if uncertain || name == "aws:sourceip" || differs && !s.anonymous {
 				keys = append(keys, name)

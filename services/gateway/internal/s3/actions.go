@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // One request can need several policy actions: an upload can also tag the object and make it
@@ -180,6 +181,8 @@ func (s *policyResource) fact(key string) []string {
 		return tagValues(s.existingTags(), name)
 	}
 	switch {
+	case key == policy.MinIOFact+"s3:requestobjecttagkeys": // MinIO gives a read the keys of the object's tags
+		return tagKeys(s.existingTags())
 	case key == "s3:versionid" && s.hasVersion:
 		return versionSpellings(s.version)
 	case key == "s3:versionid":
