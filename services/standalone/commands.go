@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/dev"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
+	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -45,6 +46,9 @@ func (c commands) serve(ctx context.Context, dir string, invited *Invited) error
 		return err
 	}
 	cfg.Dir, cfg.Version, cfg.Out, cfg.Invited = dir, c.version, os.Stdout, invited
+	if err := takeover.CheckDataDir(dir); err != nil {
+		return err
+	}
 	return Run(ctx, cfg)
 }
 

@@ -15,13 +15,11 @@ import (
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
-	own "hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/runtime/config"
-	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -74,14 +72,17 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 		return nil, err
 	}
 	defer func() { c.linkDataDir(commandLine.DataLink) }()
-	first := start.Drives[0]
-	for _, file := range []string{own.AccessFile, process.ControlCopy} {
-		if _, err := os.Stat(filepath.Join(first, file)); err == nil && len(start.Drives) == 1 {
-			c.Dir = first
-			return nil, nil
+	if len(start.Drives) == 1 {
+		if plain, err := takeover.IsPlainStore(start.Drives[0]); plain || err != nil {
+			c.Dir, c.Notices = start.Drives[0], append(c.Notices, takeover.ForeignFiles(start.Drives))
+			return nil, err
 		}
 	}
-	place, err := minio.Place(start.Drives)
+	usable, absent, err := settings.Mounted(start.Drives)
+	if err != nil {
+		return nil, err
+	}
+	place, err := minio.Place(usable)
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +93,10 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	spread := len(place.Blocks) > 0 && c.Blocks.DataDirs == ""
 	if spread {
 		c.Blocks.DataDirs = "main," + strings.Join(place.Blocks, ",")
-		c.Notices = append(c.Notices, fmt.Sprintf("Hangar spreads one copy of the data over these %d drives, without erasure coding: a failed drive loses objects. See docs/operations/minio-server.md#several-drives.", len(start.Drives)))
+		c.Notices = append(c.Notices, fmt.Sprintf("Hangar spreads one copy of the data over these %d drives, without erasure coding: a failed drive loses objects. See docs/operations/minio-server.md#several-drives.", len(usable)))
 	}
 	job, notice, err := takeover.Prepare(takeover.Volume{
-		Drives: start.Drives, Store: c.Dir, BlockFolders: place.Blocks, DataDirs: c.Blocks.DataDirs, Reserve: c.Blocks.ReserveMiB << 20,
+		Drives: start.Drives, Absent: absent, Store: c.Dir, BlockFolders: place.Blocks, DataDirs: c.Blocks.DataDirs, Reserve: c.Blocks.ReserveMiB << 20,
 		MasterKey: start.MasterKey, Settings: settings,
 	})
 	if c.Notices = append(c.Notices, notice); err != nil {
@@ -106,7 +107,7 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 			return nil, err
 		}
 	}
-	c.volume = first
+	c.volume = usable[0]
 	c.Buckets, notice, err = c.bucketFolders()
 	c.Notices = append(c.Notices, notice)
 	return job, err
@@ -207,7 +208,7 @@ func ensureNamedKey(ctx context.Context, adm *admin.Service, name string) error 
 // createDefaultBucket creates a bucket from MINIO_DEFAULT_BUCKETS. An existing bucket is left
 // unchanged, because its owner may have made it private.
 func createDefaultBucket(ctx context.Context, t takeover.Target, b minio.DefaultBucket) error {
-	bucket, err := takeover.Open(t.S3, b.Name)
+	bucket, err := t.S3.Open(b.Name)
 	if err != nil {
 		return err
 	}

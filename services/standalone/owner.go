@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -56,6 +57,10 @@ func (s *server) bootstrapOwned(ctx context.Context, adm *admin.Service, before 
 	if made, err = adm.Bootstrap(ctx, in); err != nil {
 		return made, err
 	}
-	made.Key, err = adm.Own(ctx, owner)
+	if made.Key, err = adm.Own(ctx, owner); err != nil {
+		return made, err
+	}
+	warnings, err := takeover.Audit(s.c.Dir, s.mirror.View())
+	s.c.Notices = append(s.c.Notices, warnings...)
 	return made, err
 }

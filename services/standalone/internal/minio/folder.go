@@ -6,11 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
 // readEnvFile adds the variables from the file that MINIO_CONFIG_ENV_FILE names. As in MinIO, the
@@ -27,24 +29,32 @@ func (r *reader) readEnvFile() error {
 	if err != nil {
 		return fmt.Errorf("MINIO_CONFIG_ENV_FILE: %w", err)
 	}
-	for line := range strings.Lines(string(b)) {
-		line = strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(line), "export "))
-		name, value, ok := strings.Cut(line, "=")
-		if !ok || !strings.HasPrefix(name, "MINIO_") {
+	for line := range strings.FieldsFuncSeq(string(charset.UTF8(b)), func(c rune) bool { return c == '\n' || c == '\r' }) {
+		name, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "export"), "=")
+		if name = strings.TrimSpace(name); strings.HasPrefix(name, "#") || !strings.Contains(name, "MINIO_") {
 			continue
+		}
+		if mentioned := variableName.FindString(name); !ok || name != mentioned { // ignoring the line could leave the default password
+			return fmt.Errorf("MINIO_CONFIG_ENV_FILE: write the line with %s in %s as NAME=value", mentioned, file)
 		}
 		value = strings.TrimSpace(value)
 		if n := len(value); n > 1 && (value[0] == '"' || value[0] == '\'') && value[n-1] == value[0] {
 			value = value[1 : n-1]
+		} else if strings.Contains(value, " #") || strings.Contains(value, "\t#") {
+			r.Notices = append(r.Notices, fmt.Sprintf("Warning: as in MinIO, the # and the text after it are part of the value of %s. Put comments in %s on their own lines.", name, file))
 		}
-		r.vars[name] = value
+		if strings.HasPrefix(name, "MINIO_") {
+			r.vars[name] = value
+		}
 	}
 	return nil
 }
 
-// blocksFolder is the folder for Hangar's blocks on each drive that does not hold Hangar's data
+var variableName = regexp.MustCompile(`\w*MINIO_[\w.-]*`)
+
+// BlocksFolder is the folder for Hangar's blocks on each drive that does not hold Hangar's data
 // directory.
-const blocksFolder = ".hangar-blocks"
+const BlocksFolder = ".hangar-blocks"
 
 // Layout is where Hangar keeps its data on the drives that were given to MinIO.
 type Layout struct {
@@ -63,7 +73,7 @@ func Place(drives []string) (l Layout, err error) {
 		if dir, err = filepath.Abs(dir); err != nil {
 			return l, err
 		}
-		switch blocks := filepath.Join(dir, blocksFolder); {
+		switch blocks := filepath.Join(dir, BlocksFolder); {
 		case exists(blocks) && (storeDrive < 0 || i == storeDrive):
 			return l, fmt.Errorf("%s holds blocks of a store whose folder %s is on another drive: is that drive named, and mounted?", blocks, datadir.InVolume)
 		case i == max(storeDrive, 0):

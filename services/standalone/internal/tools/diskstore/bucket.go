@@ -3,7 +3,6 @@ package diskstore
 import (
 	"encoding/xml"
 	"net/http"
-	"slices"
 )
 
 func writeXML(w http.ResponseWriter, name string, v any) error {
@@ -52,8 +51,6 @@ func (s *Store) bucket(w http.ResponseWriter, r *http.Request, bucket string) er
 func (s *Store) setting(bucket string, asked func(string) bool) ([]byte, error) {
 	b, err := s.Bucket(bucket)
 	switch {
-	case slices.ContainsFunc(s.Hidden, asked):
-		return nil, nil
 	case asked("versioning") && err != nil:
 		return []byte("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"), nil //nolint:nilerr // the other settings tell it
 	case asked("object-lock") && err != nil:
@@ -70,6 +67,8 @@ func (s *Store) setting(bucket string, asked func(string) bool) ([]byte, error) 
 		return b.Lifecycle, err
 	case asked("notification"):
 		return b.Notifications, err
+	case asked("encryption"):
+		return b.Encryption, err
 	case asked("replication"):
 		return b.Replication, err
 	}

@@ -24,9 +24,6 @@ const endpoint = "http://drives.invalid"
 // Store serves S3 requests from MinIO's drives.
 type Store struct {
 	*miniodisks.Disks
-	// Hidden lists bucket settings, such as "policy", that the store reports as not set. Hidden must
-	// be set before the first request.
-	Hidden   []string
 	buckets  []string
 	server   http.Server
 	listener pipeListener
@@ -108,6 +105,7 @@ func (*pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "drives", Net:
 // ServeHTTP implements http.Handler.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	w.Header().Set("Server", "MinIO") // so that the settings are read with MinIO's meaning
 	var err error
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:

@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"errors"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"strings"
@@ -40,11 +41,43 @@ type versionCopy struct {
 	open *remote.Download
 	// upload is the id of the multipart upload at the target; empty if there is none.
 	upload string
+	// sum, if set, replaces the source's ETag as the check of the copy.
+	sum remote.Checksum
 }
 
 // copy makes one attempt to copy the version. The result bySize is true if the copy could be
 // verified only by its size.
 func (c *versionCopy) copy(ctx context.Context) (bySize bool, err error) {
+	if !c.inventedETags.Load() || !c.mayBeInvented(c.ETag) {
+		bySize, err = c.transfer(ctx)
+		if mismatch := errors.Is(err, remote.ErrCorrupted) || remote.WrongDigest(err); !mismatch || !c.from.IsMinIO() {
+			return bySize, err
+		}
+	}
+	// MinIO invents ETags with --no-compat, and a replica keeps the ETag of its original. MinIO checks
+	// its own data for bit rot, so the copy is right if a separate download has the same checksum.
+	crc := crc32.NewIEEE()
+	err = c.read(ctx, remote.Span{}, func(content io.Reader, _ int64) error {
+		_, err := io.Copy(crc, content)
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	c.sum = remote.Checksum{Algorithm: "CRC32", Value: crc.Sum(nil)}
+	if bySize, err = c.transfer(ctx); err == nil && strings.HasSuffix(c.ETag, "-1") {
+		c.inventedETags.Store(true)
+	}
+	return bySize, err
+}
+
+// mayBeInvented reports whether an ETag has the form that MinIO makes up with --no-compat.
+func (m *migration) mayBeInvented(etag string) bool {
+	return m.from.IsMinIO() && strings.Contains(etag, "-")
+}
+
+// transfer reads the version from the source, and writes it to the target.
+func (c *versionCopy) transfer(ctx context.Context) (bySize bool, err error) {
 	// Hangar and MinIO deliberately order a version with an older time below newer versions.
 	onTop := c.versioned && c.order == 0 && (c.over == nil || c.Modified.After(c.over.Modified))
 	if c.Marker {
@@ -67,7 +100,9 @@ func (c *versionCopy) copy(ctx context.Context) (bySize bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if o.OnTop, src.Size = onTop, c.Size; !c.head.OpaqueETag() {
+	if o.OnTop, src.Size = onTop, c.Size; c.sum.Value != nil {
+		o.Sum = c.sum
+	} else if !c.head.OpaqueETag() {
 		src.ETag = c.ETag
 	}
 	copied, err := c.to.Copy(ctx, o, src)
@@ -108,7 +143,7 @@ func (c *versionCopy) describe(ctx context.Context) (o *remote.Object, err error
 // the multipart upload after a failure.
 func (c *versionCopy) conclude(ctx context.Context, o *remote.Object, copied remote.Copied, err error) (bySize bool, _ error) {
 	if missing, ok := errors.AsType[*remote.IncompleteError](err); ok {
-		c.recordSkipped(map[bool]string{true: hiddenLocks, false: hiddenTags}[missing.Lock], missing.Reason)
+		c.recordSetting(SettingMissing, map[bool]string{true: hiddenLocks, false: hiddenTags}[missing.Lock], missing.Reason)
 		err = nil
 	}
 	status := remote.Status(err)
@@ -122,7 +157,7 @@ func (c *versionCopy) conclude(ctx context.Context, o *remote.Object, copied rem
 		return false, err
 	}
 	if len(o.Tags) > 0 && c.to.Lacks(remote.Tags) {
-		c.recordSkipped(hiddenTags, "the target keeps none")
+		c.recordSetting(SettingMissing, hiddenTags, "the target keeps none")
 	}
 	if c.head.Encrypted() && !copied.Encrypted {
 		c.update(func(c *Copied) { c.Decrypted++ })
@@ -157,7 +192,7 @@ func (c *versionCopy) get(ctx context.Context, s remote.Selection) (*remote.Down
 	case http.StatusPreconditionFailed:
 		return nil, errChanged
 	}
-	return content, err
+	return content, markRefusal(err)
 }
 
 // setHead records the headers of the source version, which may have been overwritten since it was
@@ -226,7 +261,7 @@ func (c *versionCopy) read(ctx context.Context, s remote.Span, use func(io.Reade
 func (c *versionCopy) examineParts(ctx context.Context, src *remote.Source) error {
 	head, err := c.from.Head(ctx, c.key, c.ID)
 	if err != nil {
-		return err
+		return markRefusal(err)
 	}
 	if c.upload != "" && head != nil && head.ETag != c.ETag { // the uploaded parts belong to an overwritten object
 		if err := c.abort(ctx, c.upload); err != nil {

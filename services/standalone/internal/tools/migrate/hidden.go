@@ -46,6 +46,9 @@ func errorText(err error) string {
 	if u, ok := errors.AsType[*readError](err); ok {
 		return u.Error()
 	}
+	if remote.Code(err) == "InvalidObjectState" {
+		return remote.Text(err) + " (restore the archived version in the source, and repeat the command)"
+	}
 	return remote.Text(err)
 }
 
@@ -97,7 +100,7 @@ func (m *migration) handleDenied(what, right string, err error) error {
 	if !m.o.Partial {
 		return fmt.Errorf("%w: %s (%s); allow the key %s, or copy without by --partial", errHidden, what, remote.Text(err), right)
 	}
-	m.recordSkipped(what, "the key may not read them")
+	m.recordSetting(SettingMissing, what, "the key may not read them")
 	return nil
 }
 
@@ -109,18 +112,6 @@ func (c *versionCopy) skipDenied(what, right string, err error) error {
 	}
 	c.visibility.confirm(what, c.key)
 	return nil
-}
-
-// recordSkipped reports, once for each name, a setting or a kind of data that is not copied.
-func (m *migration) recordSkipped(what, why string) {
-	m.update(func(c *Copied) {
-		for _, s := range c.Settings {
-			if s.What == what {
-				return
-			}
-		}
-		c.Settings = append(c.Settings, Failure{what, why})
-	})
 }
 
 // tags reads the tags of the source version.
@@ -170,7 +161,7 @@ func (c *versionCopy) metadata() error {
 	case n == 0:
 		return nil
 	case c.o.Partial:
-		c.recordSkipped(hiddenMetadata, "the source does not send them")
+		c.recordSetting(SettingMissing, hiddenMetadata, "the source does not send them")
 		return nil
 	default:
 		return fmt.Errorf("%w: %d entries of its metadata, which no header can hold; --partial copies without", errHidden, n)

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
@@ -101,7 +102,8 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 // target orders versions by time, so a newer write to the target stays current. If the ids cannot
 // be kept, objectByID does nothing and returns false.
 func (m *migration) objectByID(ctx context.Context, old, have history) bool {
-	d, ok := old.differenceByID(have, m.expiresNoncurrent, time.Now())
+	expired := m.expired(old, have)
+	d, ok := old.differenceByID(have, len(expired) > 0, time.Now())
 	if ok && len(d.extra) > 0 { // replication may have copied the extra versions since the source was listed
 		source, target, err := m.rereadHistories(ctx, old.key)
 		if err != nil {
@@ -111,8 +113,8 @@ func (m *migration) objectByID(ctx context.Context, old, have history) bool {
 		if len(source.versions) == 0 { // deleted in the source; the next run handles it as an extra object
 			return true
 		}
-		old = source
-		d, ok = old.differenceByID(target, m.expiresNoncurrent, time.Now())
+		old, expired = source, m.expired(source, target)
+		d, ok = old.differenceByID(target, len(expired) > 0, time.Now())
 	}
 	if !ok {
 		return false
@@ -121,7 +123,7 @@ func (m *migration) objectByID(ctx context.Context, old, have history) bool {
 	complete, missing := true, d.missing
 	for _, v := range old.versions {
 		if len(missing) == 0 || missing[0].ID != v.ID {
-			m.report(old.key, v, ResultSame, "")
+			m.report(old.key, v, cmp.Or(expired[v.ID], ResultSame), "")
 			continue
 		}
 		done, _ := m.copyVersion(ctx, old.key, missing[0], nil)

@@ -18,6 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
@@ -39,104 +41,40 @@ type Options struct {
 	// Partial skips the versions, tags, locks and settings that the source's access key may not read,
 	// instead of failing.
 	Partial bool
+	// SourceName and TargetName address the bucket in each store, if not by its name.
+	SourceName, TargetName string
+	// Notes is the state that earlier runs have saved. It may be nil.
+	Notes *Notes
+	// Takeover leaves the settings that must follow the objects to Finish, and copies notifications.
+	Takeover bool
 	// Progress is called periodically, and OnOutcome is called once for each version. Either callback
 	// may be nil. The callbacks are never called concurrently.
 	Progress  func(Copied)
 	OnOutcome func(Outcome)
 }
 
-// Copied is the result of copying one bucket.
-type Copied struct {
-	Bucket string `json:"bucket"`
-	// Objects and Bytes count all versions in the source.
-	Objects int64 `json:"objects"`
-	Bytes   int64 `json:"bytes"`
-	// New and NewBytes count the versions that were copied.
-	New      int64 `json:"copied"`
-	NewBytes int64 `json:"copiedBytes"`
-	// Sent counts the transferred bytes, including the bytes of unfinished objects.
-	Sent int64 `json:"-"`
-	Same int64 `json:"alreadyThere"`
-	// SameBytes is the total size of the versions that the target already had.
-	SameBytes int64 `json:"-"`
-	// ChangedInTarget counts the versions that were not copied because the object has changed in the
-	// target.
-	ChangedInTarget int64 `json:"changedInTarget"`
-	// Extra counts the objects and versions that only the target has. Deleted counts the extra
-	// objects and versions that Options.Delete has removed.
-	Extra   int64 `json:"onlyInTarget"`
-	Deleted int64 `json:"deleted"`
-	// BySize counts the copies that were verified only by size, because the source has no MD5 for
-	// them.
-	BySize int64 `json:"comparedBySize"`
-	// Decrypted counts the versions that are encrypted in the source but not in the target.
-	Decrypted int64 `json:"decrypted,omitempty"`
-	Failed    int64 `json:"failed"`
-	// Failures, Changed and Extras name the first few objects counted in Failed, ChangedInTarget and
-	// Extra, respectively.
-	Failures []Failure `json:"failures,omitempty"`
-	Changed  []string  `json:"changed,omitempty"`
-	Extras   []string  `json:"extras,omitempty"`
-	// Settings lists the settings that were not copied, with the reasons.
-	Settings []Failure `json:"settings,omitempty"`
-	// Unread lists the settings that could not be read from the source, with the reasons.
-	Unread []Failure `json:"untold,omitempty"`
-}
-
-// Complete reports whether no object failed and all settings could be read.
-func (c *Copied) Complete() bool { return c.Failed == 0 && len(c.Unread) == 0 }
-
-// Failure names an object or a setting that was not copied, and gives the reason.
-type Failure struct {
-	What string `json:"what"`
-	Why  string `json:"why"`
-}
-
-// Outcome is the result of copying one version.
-type Outcome struct {
-	Bucket, Key, VersionID, ETag string
-	Bytes                        int64
-	Result                       Result
-	Why                          string // the reason for ResultFailed
-}
-
-// Result classifies an Outcome.
-type Result string
-
-// The values of Result.
-const (
-	ResultCopied  Result = "copied"
-	ResultBySize  Result = "copied, compared by size"
-	ResultSame    Result = "there before"
-	ResultChanged Result = "changed in the target"
-	ResultExtra   Result = "only in the target"
-	ResultDeleted Result = "deleted from the target"
-	ResultFailed  Result = "failed"
-)
-
 // StatusLost is the HTTP status by which a source reports that an object is permanently unreadable.
 const StatusLost = http.StatusUnprocessableEntity
-
-// maxReported limits the number of objects in each list of Copied.
-const maxReported = 100
 
 // migration is the state of copying one bucket.
 type migration struct {
 	from, to                           *remote.Bucket
-	bucket                             *string
 	versioned                          bool
-	keepsIDs                           bool                         // the target preserves version ids
-	locked                             bool                         // the source bucket has Object Lock
-	expiresNoncurrent                  bool                         // the target's lifecycle rules delete noncurrent versions
+	keepsIDs                           bool // the target preserves version ids
+	locked                             bool // the source bucket has Object Lock
+	targetRules                        setting.Lifecycle
 	sourceVersioning, targetVersioning types.BucketVersioningStatus // as they were before the copy
 	visibility                         visibility
-	created                            bool          // this run has created the target bucket
+	suspend                            bool          // versioning is enabled in the target only for the copy
 	skew                               time.Duration // how far the target's clock is ahead of the source's clock
 	o                                  Options
 	slots                              chan struct{} // semaphore that limits concurrent transfers
 	cancel                             context.CancelCauseFunc
 	progress                           rate.Sometimes // limits the calls of o.Progress
 	opaqueETag                         atomic.Bool    // the source has ETags that only look like an MD5
+	inventedETags                      atomic.Bool    // the source is a MinIO that ran with --no-compat
+	ledger                             ledger.Ledger
+	recorded                           sync.Map // the settings in the ledger
 
 	mu            sync.Mutex
 	done          Copied // guarded by mu
@@ -144,49 +82,63 @@ type migration struct {
 }
 
 // Buckets lists the buckets of a store.
-func Buckets(ctx context.Context, of Store) (names []string, err error) {
-	store, err := of.open("")
+func Buckets(ctx context.Context, of Store) (remote.BucketList, error) {
+	store, err := of.Open("")
 	if err != nil {
-		return nil, err
+		return remote.BucketList{}, err
 	}
 	defer store.Close()
-	if names, err = store.ListBuckets(ctx); err != nil {
-		return nil, errors.New(remote.Text(err))
-	}
-	return names, nil
+	return store.DescribeBuckets(ctx)
 }
 
 // Bucket copies a bucket, and creates it in the target if necessary. An error means that the copy
 // stopped early. Failures of single objects are reported in Copied instead.
-func Bucket(parent context.Context, from, to Store, name string, o Options) (Copied, error) {
+func Bucket(ctx context.Context, from, to Store, name string, o Options) (Copied, error) {
+	return run(ctx, from, to, name, o, func(ctx context.Context, m *migration) error {
+		m.copySettings(ctx, settings)
+		err := m.objects(ctx)
+		if err == nil && !o.Takeover {
+			m.copySettings(ctx, finalSettings)
+		}
+		return err
+	})
+}
+
+// Finish copies the settings that Bucket has left out because of Options.Takeover.
+func Finish(ctx context.Context, from, to Store, name string, o Options) (Copied, error) {
+	return run(ctx, from, to, name, o, func(ctx context.Context, m *migration) error {
+		m.copySettings(ctx, finalSettings)
+		return nil
+	})
+}
+
+// run prepares both buckets, and calls the given step.
+func run(parent context.Context, from, to Store, name string, o Options, step func(context.Context, *migration) error) (Copied, error) {
 	const defaultParallel = 16
 	o.Parallel = cmp.Or(o.Parallel, defaultParallel)
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	m := &migration{bucket: &name, o: o, slots: make(chan struct{}, o.Parallel), cancel: cancel, done: Copied{Bucket: name}}
+	m := &migration{o: o, slots: make(chan struct{}, o.Parallel), cancel: cancel, done: Copied{Bucket: name}}
 	m.progress.Interval = time.Second / 10
 	var err error
-	if m.from, err = from.open(name); err != nil {
+	if m.from, err = from.Open(cmp.Or(o.SourceName, name)); err != nil {
 		return m.done, err
 	}
 	defer m.from.Close()
-	if m.to, err = to.open(name); err != nil {
+	if m.to, err = to.Open(cmp.Or(o.TargetName, name)); err != nil {
 		return m.done, err
 	}
 	defer m.to.Close()
-	err = m.prepare(ctx)
-	if err == nil {
-		err = m.objects(ctx)
+	if err = m.prepare(ctx); err == nil {
+		err = step(ctx, m)
 	}
-	if err == nil {
-		m.copySettings(ctx, finalSettings)
-	}
+	m.restoreVersioning(ctx)
 	if err != nil {
 		err = fmt.Errorf("bucket %s: %w", name, cancelCause(ctx, err))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.done, err
+	return m.result(), err
 }
 
 // acquireSlot waits until another transfer may start. The caller must call the returned function
@@ -202,55 +154,8 @@ func (m *migration) update(change func(*Copied)) {
 	defer m.mu.Unlock()
 	change(&m.done)
 	if m.o.Progress != nil {
-		m.progress.Do(func() { m.o.Progress(m.done) })
+		m.progress.Do(func() { m.o.Progress(m.result()) })
 	}
-}
-
-// report counts the result for one version, and passes it to Options.OnOutcome.
-func (m *migration) report(key string, v version, r Result, why string) {
-	m.update(func(c *Copied) {
-		switch r {
-		case ResultBySize:
-			c.BySize++
-			fallthrough
-		case ResultCopied:
-			c.New++
-			c.NewBytes += v.Size
-		case ResultSame:
-			c.Same++
-			c.SameBytes += v.Size
-		case ResultChanged:
-			c.ChangedInTarget++
-			c.Changed = appendKey(c.Changed, key)
-		case ResultExtra:
-			c.Extra++
-			c.Extras = appendKey(c.Extras, key)
-		case ResultDeleted:
-			c.Deleted++
-		case ResultFailed:
-			c.Failed++
-			c.Failures = appendBounded(c.Failures, Failure{key, why})
-		}
-		if m.o.OnOutcome != nil {
-			m.o.OnOutcome(Outcome{Bucket: c.Bucket, Key: key, VersionID: v.ID, ETag: v.ETag, Bytes: v.Size, Result: r, Why: why})
-		}
-	})
-}
-
-func appendBounded[T any](all []T, one T) []T {
-	if len(all) == maxReported {
-		return all
-	}
-	return append(slices.Clip(all), one) // Progress callbacks may still hold the old slice
-}
-
-// appendKey is like appendBounded but skips duplicates, since each version of an object reports the
-// same key.
-func appendKey(all []string, key string) []string {
-	if slices.Contains(all, key) {
-		return all
-	}
-	return appendBounded(all, key)
 }
 
 // fail reports a version that was not copied. After 100 consecutive failures that are not specific
@@ -319,10 +224,23 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 	if m.keepsIDs && m.objectByID(ctx, old, have) {
 		return
 	}
-	d := m.compare(ctx, old, have)
 	m.count(old)
+	d := m.compare(ctx, old, have)
+	for d.rewrite { // newer versions are written again only for an old version that can be read
+		v := d.missing[0]
+		if _, err = m.gone(ctx, old.key, v.ID); v.Marker || !isRefusal(err) {
+			break
+		}
+		m.fail(old.key, v, err)
+		old.versions = slices.DeleteFunc(slices.Clone(old.versions), func(w version) bool { return w == v })
+		if len(old.versions) == 0 {
+			return
+		}
+		d = m.compare(ctx, old, have)
+	}
+	expired := m.expired(old, have)
 	for _, v := range old.versions[:len(old.versions)-len(d.missing)] {
-		m.report(old.key, v, ResultSame, "")
+		m.report(old.key, v, cmp.Or(expired[v.ID], ResultSame), "")
 	}
 	switch prune := m.versioned && m.o.Delete; {
 	case !d.changed || prune:
@@ -383,7 +301,7 @@ func (m *migration) write(ctx context.Context, old, have history, d difference) 
 			v.Modified = over.Modified.Add(time.Millisecond) // some S3 servers order versions by their times
 		}
 		done, lost := m.copyVersion(ctx, old.key, v, over)
-		if lost && !d.rewrite { // skip the lost version; a later run fails on the same version before rewriting any newer version
+		if lost && (i > 0 || !d.rewrite) {
 			continue
 		}
 		if !done {
@@ -392,7 +310,12 @@ func (m *migration) write(ctx context.Context, old, have history, d difference) 
 				defer done()
 				m.copyVersion(ctx, old.key, d.missing[len(d.missing)-1], over)
 			}
-			return false // copying later versions would break the order
+			for _, later := range d.missing[i+1:] {
+				if ctx.Err() == nil && !d.rewrite {
+					m.report(old.key, later, ResultFailed, "an older version must be copied first")
+				}
+			}
+			return false
 		}
 		over = &v
 	}
@@ -424,15 +347,10 @@ func (m *migration) prune(ctx context.Context, key string) {
 // whether the source's ETag is opaque (not an MD5 of the content). After finding one opaque ETag,
 // the migration treats all ETags of the source as opaque.
 func (m *migration) compare(ctx context.Context, old, have history) difference {
-	markOpaque := func() {
-		for i := range old.versions {
-			old.versions[i].opaqueETag = true
-		}
+	for i, v := range old.versions {
+		old.versions[i].opaqueETag = m.opaqueETag.Load() || m.mayBeInvented(v.ETag)
 	}
-	if m.opaqueETag.Load() {
-		markOpaque()
-	}
-	d := old.diff(have, m.expiresNoncurrent, m.skew)
+	d := old.diff(have, len(m.expired(old, have)) > 0, m.skew)
 	if !d.changed || m.opaqueETag.Load() {
 		return d
 	}
@@ -444,12 +362,11 @@ func (m *migration) compare(ctx context.Context, old, have history) difference {
 		return d
 	}
 	m.opaqueETag.Store(true)
-	markOpaque()
-	return old.diff(have, m.expiresNoncurrent, m.skew)
+	return m.compare(ctx, old, have)
 }
 
 // copyVersion copies a version, with retries. The result `done` is true if the next version may be
-// copied. The result `lost` is true if the source has permanently lost the given version.
+// copied. The result `lost` is true if the source cannot deliver the given version.
 func (m *migration) copyVersion(ctx context.Context, key string, v version, over *version) (done, lost bool) {
 	c := &versionCopy{migration: m, key: key, version: v, over: over}
 	bySize, err := retry(ctx, func() (bool, error) { return c.copy(ctx) })
@@ -464,7 +381,7 @@ func (m *migration) copyVersion(ctx context.Context, key string, v version, over
 		if ctx.Err() == nil {
 			m.fail(key, v, err)
 		}
-		return false, remote.Status(err) == StatusLost
+		return false, unreadable(err)
 	case bySize:
 		m.report(key, v, ResultBySize, "")
 	default:
@@ -474,6 +391,31 @@ func (m *migration) copyVersion(ctx context.Context, key string, v version, over
 	m.failuresInRow = 0
 	m.mu.Unlock()
 	return true, false
+}
+
+// unreadable reports whether the source refuses one version, which is lost, archived, or encrypted
+// with a key that is not at hand.
+func unreadable(err error) bool {
+	_, refused := errors.AsType[refusedError](err)
+	return refused
+}
+
+// refusedError is a source's refusal that concerns one version, and that a retry would meet again.
+type refusedError struct{ error }
+
+func (e refusedError) Unwrap() error { return e.error }
+
+// isRefusal reports whether a store has rejected this particular request, and would do so again.
+func isRefusal(err error) bool {
+	return remote.Status(err) != 0 && !remote.General(err) && !remote.Transient(err)
+}
+
+// markRefusal wraps the error of a request for a source version, if it is a refusal.
+func markRefusal(err error) error {
+	if isRefusal(err) {
+		return refusedError{err}
+	}
+	return err
 }
 
 // readHistory reads the versions of one object from a store.

@@ -17,8 +17,8 @@ type Store struct {
 	Transport *http.Transport
 }
 
-// open returns a client for a bucket, or for the whole store if the bucket name is empty.
-func (s Store) open(bucket string) (*remote.Bucket, error) {
+// Open returns a client for a bucket, or for the whole store if the bucket name is empty.
+func (s Store) Open(bucket string) (*remote.Bucket, error) {
 	return remote.Open(remote.Address{
 		Endpoint: s.Endpoint, Name: bucket, Region: s.Region, KeyID: s.KeyID, Secret: s.Secret, Token: s.Token, Transport: s.Transport, Retry: true,
 	})

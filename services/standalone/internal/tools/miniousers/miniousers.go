@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // Identities are the contents of MinIO's IAM store.
@@ -53,17 +54,11 @@ func newIdentities() *Identities {
 
 func disabled(status string) bool { return status == "off" || status == "disabled" }
 
-// Import holds the ImportUsers request for Hangar, and the service accounts that were left out of
-// the request.
+// Import holds the ImportUsers request for Hangar, the service accounts that were left out of it, and
+// the users that may get less access than in MinIO.
 type Import struct {
-	Request  adminv2.UserImport
-	Failures []string
-}
-
-// Merge adds the failures of the conversion to Hangar's response.
-func (i Import) Merge(out adminv2.UsersImported) adminv2.UsersImported {
-	out.Failures = slices.Concat(i.Failures, out.Failures)
-	return out
+	Request            adminv2.UserImport
+	Failures, Warnings []string
 }
 
 // Convert builds the ImportUsers request for Hangar. Service accounts that have expired by the
@@ -82,7 +77,17 @@ func (ids *Identities) Convert(rootUser string, now time.Time) (c Import) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(ids.users)) {
-		u := ids.users[name]
+		u, policies := ids.users[name], ids.attached(ids.userPolicies[name])
+		for _, group := range groupsOf[name] {
+			// In Hangar a disabled group only takes its own policies away.
+			if policies = append(policies, ids.attached(ids.groupPolicies[group])...); disabled(ids.groups[group].Status) && !disabled(u.Status) {
+				u.Status = "disabled"
+				c.Warnings = append(c.Warnings, fmt.Sprintf("user %s: disabled, because MinIO locks out the members of the disabled group %s. To undo: mc admin user enable", name, group))
+			}
+		}
+		for _, p := range policies {
+			c.warnIfStricter("user "+name+", policy "+p, ids.policies[p])
+		}
 		c.Request.Users = append(c.Request.Users, adminv2.ImportedUser{
 			AccessKeyID: name, SecretAccessKey: u.SecretKey, Policies: ids.attached(ids.userPolicies[name]), Groups: groupsOf[name], Disabled: disabled(u.Status),
 		})
@@ -93,6 +98,13 @@ func (ids *Identities) Convert(rootUser string, now time.Time) (c Import) {
 		}
 	}
 	return c
+}
+
+// warnIfStricter names a policy whose conditions may deny more than in MinIO.
+func (i *Import) warnIfStricter(subject string, text json.RawMessage) {
+	if d, err := policy.OfMinIO(text); err == nil && d.StricterThanMinIO() != "" { // the server reports invalid policies
+		i.Warnings = append(i.Warnings, subject+": "+d.StricterThanMinIO())
+	}
 }
 
 const consoleAdmin = "consoleAdmin"
@@ -144,6 +156,7 @@ func (i *Import) addAccount(id string, a credentials, now time.Time) (err error)
 	}
 	if out.Policy, err = a.sessionPolicy(); err == nil {
 		i.Request.ServiceAccounts = append(i.Request.ServiceAccounts, out)
+		i.warnIfStricter("service account "+id, out.Policy)
 	}
 	return err
 }

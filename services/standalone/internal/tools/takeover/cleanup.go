@@ -11,12 +11,14 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/zeebo/blake3"
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/tools/miniodisks"
@@ -95,8 +97,7 @@ type Verification struct {
 	Bytes     int64 `json:"bytes"`
 	// Replaced counts the versions that were overwritten in Hangar since the takeover.
 	Replaced int64 `json:"replaced"`
-	// Missing counts the versions that are not in Hangar. Clients or lifecycle rules may have deleted
-	// these versions.
+	// Missing counts the versions that were copied, and that clients or lifecycle rules have deleted.
 	Missing int64 `json:"missing"`
 	Failed  int64 `json:"failed"`
 	// MissingKeys and Failures name the first 100 missing and failed versions.
@@ -104,53 +105,94 @@ type Verification struct {
 	Failures    []string `json:"failures,omitempty"`
 	// Warnings name the users and settings that the takeover left out or changed.
 	Warnings []string `json:"warnings,omitempty"`
+	// Report is the ledger from which the counts and names above are derived.
+	Report ledger.Report `json:"outcomes,omitempty"`
 }
+
+// The outcomes of a version.
+var (
+	identical   = ledger.Outcome{Status: ledger.Done, Reason: "identical"}
+	replaced    = ledger.Outcome{Status: ledger.Skipped, Reason: "overwritten since the takeover"}
+	deleted     = ledger.Outcome{Status: ledger.Skipped, Reason: "deleted since the takeover"}
+	unverified  = ledger.Outcome{Status: ledger.Failed, Reason: "not verified"}
+	neverCopied = ledger.Outcome{Status: ledger.Failed, Reason: "never copied"}
+	maybeCopied = ledger.Outcome{Status: ledger.Failed, Reason: "missing, and perhaps never copied"}
+)
 
 var (
 	errMissing  = errors.New("it is not in Hangar")
 	errReplaced = errors.New("it was overwritten in Hangar")
 )
 
-func (r *Verification) record(name string, size int64, err error) {
-	const named = 100
+func (c *Cleanup) summarize(r ledger.Report) Verification {
+	v := Verification{
+		Identical: r.Of(identical).Count, Bytes: r.Of(identical).Bytes, Replaced: r.Of(replaced).Count, Missing: r.Of(deleted).Count,
+		MissingKeys: r.Of(deleted).Names(), Failed: r.Count(ledger.Failed), Warnings: c.state.Warnings, Report: r,
+	}
+	for _, item := range slices.Concat(r.Of(unverified).Items, r.Of(neverCopied).Items, r.Of(maybeCopied).Items) {
+		v.Failures = append(v.Failures, item.String())
+	}
+	return v
+}
+
+// Advice says how to get the versions that were never copied, or is empty if there are none.
+func (c *Cleanup) Advice(v Verification) string {
+	if v.Failed == v.Report.Of(unverified).Count {
+		return ""
+	}
+	return "To copy the missing versions, including those that clients have deleted: hangar import " + quoteAll(c.state.Drives) + " BUCKET"
+}
+
+// classify returns the outcome of a version, given the result of compare.
+func (c *Cleanup) classify(bucket, key string, v *miniodisks.Version, noncurrent bool, err error) (ledger.Outcome, string) {
+	o, failed := deleted, c.state.NotCopied[bucket]
 	switch {
 	case err == nil:
-		r.Identical, r.Bytes = r.Identical+1, r.Bytes+size
+		return identical, ""
 	case errors.Is(err, errReplaced):
-		r.Replaced++
-	case errors.Is(err, errMissing):
-		if r.Missing++; r.Missing <= named {
-			r.MissingKeys = append(r.MissingKeys, name)
-		}
-	default:
-		if r.Failed++; r.Failed <= named {
-			r.Failures = append(r.Failures, fmt.Sprintf("%s: %v", name, err))
+		return replaced, ""
+	case !errors.Is(err, errMissing):
+		return unverified, err.Error()
+	case slices.Contains(failed, versionName(key, v.ID)):
+		o = neverCopied
+	case slices.Contains(failed, unlisted), slices.Contains(failed, versionName(key, "")): // the latter if the object's metadata was unreadable
+		o = maybeCopied
+	case !c.state.Audited: // at a second attempt, release 1.0 took old versions for expired
+		b, err := c.drives.Bucket(bucket)
+		if err != nil || c.state.Incomplete || noncurrent && bytes.Contains(b.Lifecycle, []byte("<NoncurrentVersionExpiration>")) {
+			o = maybeCopied
 		}
 	}
+	return o, "version " + v.ID + " was " + o.Reason
 }
 
 // Verify compares the content of each version on the drives with its copy in Hangar. The progress
 // callback is called for each version, never concurrently.
 func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress func(line string)) (r Verification, err error) {
-	r.Warnings = c.state.Warnings
+	var l ledger.Ledger
 	inv, err := scanDrives(ctx, c.drives, func(n int64) { progress(scanProgress(n)) })
 	if err != nil {
 		return r, err
 	}
 	if inv.fingerprint != c.state.Fingerprint {
-		r.record("the volume", 0, errors.New("MinIO's files have changed since the takeover"))
+		l.Record(unverified, ledger.Item{Name: "the volume", Detail: "MinIO's files have changed since the takeover"})
+	}
+	for _, dir := range c.state.Drives {
+		if !hasMinIO([]string{dir}) && !slices.Contains(c.state.Absent, dir) {
+			l.Record(unverified, ledger.Item{Name: dir, Detail: "it has no files of MinIO. If the drive was not mounted, Hangar's data there is on another file system"})
+		}
 	}
 	if c.state.Incomplete {
-		r.record("the takeover", 0, errors.New("it was accepted without some objects or users"))
+		l.Record(unverified, ledger.Item{Name: "the takeover", Detail: "it was accepted without some objects or users"})
 	}
-	store, err := Open(hangar, "")
+	store, err := hangar.Open("")
 	if err != nil {
 		return r, err
 	}
 	defer store.Close()
 	const parallel = 8
 	var mu sync.Mutex
-	var done int64 // bytes; guarded by mu, as is r
+	var done int64 // bytes; guarded by mu
 	var work errgroup.Group
 	work.SetLimit(parallel)
 	for _, bucket := range c.state.Buckets {
@@ -159,11 +201,15 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 				break
 			}
 			work.Go(func() error {
-				for _, v := range c.drives.Object(bucket, o.Key) {
+				name, versions := bucket+"/"+o.Key, c.drives.Object(bucket, o.Key)
+				if len(versions) != len(o.Versions) {
+					l.Record(unverified, ledger.Item{Name: name, Detail: "its metadata in MinIO's files cannot be read"})
+				}
+				for i, v := range versions {
 					if !v.Marker {
-						err := c.compare(ctx, store, bucket+"/"+o.Key, &v)
+						outcome, why := c.classify(bucket, o.Key, &v, i > 0, c.compare(ctx, store, name, &v))
+						l.Record(outcome, ledger.Item{Name: name, Detail: why, Bytes: v.Size})
 						mu.Lock()
-						r.record(bucket+"/"+o.Key, v.Size, err)
 						done += v.Size
 						progress(fmt.Sprintf("compared %s of %s", terminal.Bytes(done), terminal.Bytes(inv.bytes)))
 						mu.Unlock()
@@ -177,7 +223,7 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 		}
 	}
 	err = errors.Join(err, work.Wait(), ctx.Err())
-	return r, err
+	return c.summarize(l.Report()), err
 }
 
 func (c *Cleanup) compare(ctx context.Context, hangar *remote.Bucket, name string, v *miniodisks.Version) error {

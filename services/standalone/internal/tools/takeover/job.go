@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/tools/miniousers"
@@ -42,8 +44,9 @@ type Job struct {
 	drives *diskstore.Store
 	// logged is the time of the last line in the log.
 	logged time.Time
-	// unread counts the objects and settings that are missing in Hangar.
-	unread int64
+	// ledger has the outcomes of this start. Any failure keeps the server from serving clients, unless
+	// the operator accepts a partial takeover.
+	ledger ledger.Ledger
 }
 
 // Run performs the job, and returns notices for the operator. A nil error means that clients may be
@@ -69,11 +72,7 @@ func (j *Job) Run(ctx context.Context, t Target) (notices []string, err error) {
 	if err := j.copyAll(ctx, inv); err != nil {
 		return nil, err
 	}
-	notices = []string{cleanupNotice}
-	if n := len(j.state.Warnings); n > 0 || j.state.Incomplete {
-		notices = append(notices, "Not everything of MinIO's was taken over: see the lines above that begin with \"Takeover: warning\" or \"Takeover: failed\".")
-	}
-	return notices, nil
+	return []string{j.state.notice()}, nil
 }
 
 func (j *Job) log(format string, args ...any) {
@@ -98,21 +97,60 @@ func (j *Job) warn(format string, args ...any) {
 	j.log("warning: "+format, args...)
 }
 
-// fail reports missing data. Missing data keeps the server from serving clients, unless the
-// operator accepts a partial takeover.
-func (j *Job) fail(format string, args ...any) {
-	j.unread++
-	j.log("failed: "+format, args...)
+// fail reports missing data other than a single version.
+func (j *Job) fail(name string, why any) {
+	item := ledger.Item{Name: name, Detail: fmt.Sprint(why)}
+	j.ledger.Record(migrate.SettingUnread, item)
+	j.log("failed: %s", item)
+}
+
+// record logs the result of a bucket, and adds it to the ledger. A setting that Hangar cannot have
+// does not stop the start, because no further attempt would help: it stops the cleanup instead.
+func (j *Job) record(c migrate.Copied, err error) {
+	if err != nil {
+		j.fail(c.Bucket, err)
+	}
+	for _, g := range c.Report {
+		for _, item := range g.Items {
+			switch g.Outcome {
+			case migrate.SettingMissing:
+				j.warn("%s of %s not taken over: %s", item.Name, c.Bucket, item.Detail)
+			case migrate.SettingDiffers:
+				j.log("note: %s of %s: %s", item.Name, c.Bucket, item.Detail)
+			case migrate.SettingUnread:
+				j.log("failed: %s of %s: %s", item.Name, c.Bucket, item.Detail)
+			default:
+				j.log("%s: %s/%s", g.Reason, c.Bucket, item)
+			}
+		}
+		if g.Outcome != migrate.SettingMissing {
+			j.ledger.Add(g)
+		}
+	}
+}
+
+func (j *Job) failures() int64 { return j.ledger.Report().Count(ledger.Failed) }
+
+// checkComplete returns an error unless the takeover may go on with the failures so far.
+func (j *Job) checkComplete(ctx context.Context) error {
+	if j.state.Incomplete = j.failures() > 0; j.state.Incomplete && !j.allows(optionPartial) && ctx.Err() == nil {
+		return fmt.Errorf("the takeover is incomplete: see the %d failures above. MinIO's files are unchanged. "+
+			"Remove the cause and start again, go back to MinIO, or set %s=%s to serve without these objects and users", j.failures(), Variable, optionPartial)
+	}
+	return ctx.Err()
 }
 
 // recheck handles a volume that MinIO has used since the takeover. If MinIO has changed data, the
 // operator must choose between keeping Hangar's store and copying again.
 func (j *Job) recheck(inv inventory, ran string) ([]string, error) {
-	notice := cleanupNotice
+	notice := j.state.notice()
 	switch {
 	case inv.fingerprint == j.state.Fingerprint:
 	case j.allows(optionKeep):
 		notice = "MinIO has changed the volume since the takeover. Hangar serves its own store, without these changes."
+	case j.allows(optionAgain) && (j.state.AgainUsed || len(inv.bytesOf) == 0):
+		return nil, fmt.Errorf("MinIO has changed the volume, but %s=%s is left over from the last takeover, or MinIO has no objects. "+
+			"It would hide all that clients wrote to Hangar: start once without it", Variable, optionAgain)
 	case j.allows(optionAgain):
 		j.state.Phase = phaseOutdated
 		if err := j.state.write(j.Store); err != nil {
@@ -143,7 +181,7 @@ func (j *Job) copyAll(ctx context.Context, inv inventory) error {
 		j.log("missing: %s", text)
 	}
 	for _, text := range j.drives.Lost {
-		j.fail("%s", text)
+		j.fail("drives", text)
 	}
 	if err := j.copyUsers(ctx); err != nil {
 		return err
@@ -154,21 +192,20 @@ func (j *Job) copyAll(ctx context.Context, inv inventory) error {
 	if lastRun(j.Drives) != j.state.LastRun {
 		return errors.New("MinIO has used the volume during the takeover: stop MinIO, and start Hangar again")
 	}
-	if j.state.Incomplete = j.unread > 0; j.state.Incomplete && !j.allows(optionPartial) {
-		return fmt.Errorf("the takeover is incomplete: see the %d failures above. MinIO's files are unchanged. "+
-			"Remove the cause and start again, go back to MinIO, or set %s=%s to serve without these objects and users", j.unread, Variable, optionPartial)
+	if err := j.checkComplete(ctx); err != nil {
+		return err
 	}
 	for _, bucket := range j.state.Buckets {
 		j.finishBucket(ctx, bucket)
 	}
-	if ctx.Err() != nil {
-		return ctx.Err()
+	if err := j.checkComplete(ctx); err != nil {
+		return err
 	}
 	j.state.Phase, j.state.Fingerprint, j.state.Finished, j.state.Copied = phaseServing, inv.fingerprint, time.Now().UTC(), nil
 	if err := j.state.write(j.Store); err != nil {
 		return err
 	}
-	j.log("finished")
+	j.log("finished; %d failed, %d with a warning", j.failures(), len(j.state.Warnings))
 	return nil
 }
 
@@ -192,15 +229,14 @@ func (j *Job) copyUsers(ctx context.Context) error {
 		return fmt.Errorf("MinIO's users cannot be read: %w. To serve without them, set %s=%s", err, Variable, optionPartial)
 	}
 	if err != nil {
-		j.fail("users: %v", err)
+		j.fail("users", err)
 		return nil
 	}
 	users := ids.Convert(j.target.S3.KeyID, time.Now())
-	done, err := j.target.ImportUsers(ctx, users.Request)
+	done, err := users.Submit(ctx, j.target.ImportUsers)
 	if err != nil {
 		return fmt.Errorf("import users: %w", err)
 	}
-	done = users.Merge(done)
 	j.log("%s", UserSummary(done))
 	for _, text := range done.Failures {
 		j.warn("not imported: %s", text)
@@ -211,20 +247,44 @@ func (j *Job) copyUsers(ctx context.Context) error {
 	return nil
 }
 
+// options returns the options of the copy. No client has written to the store, so whatever differs
+// there is left from an interrupted attempt.
+func (j *Job) options() migrate.Options {
+	return migrate.Options{KeyID: j.target.S3.KeyID, KeepIDs: true, Overwrite: true, Takeover: true}
+}
+
+// maxNotCopied bounds a bucket's list in state.NotCopied. The entry unlisted marks a list as incomplete.
+const maxNotCopied, unlisted = 10_000, "*"
+
+func versionName(key, id string) string { return cmp.Or(id, "null") + " " + key }
+
+func (j *Job) noteNotCopied(bucket, name string) {
+	if n := len(j.state.NotCopied[bucket]); n == maxNotCopied {
+		name = unlisted
+	} else if n > maxNotCopied {
+		return
+	}
+	j.state.NotCopied[bucket] = append(j.state.NotCopied[bucket], name)
+}
+
 func (j *Job) copyBuckets(ctx context.Context, inv inventory) error {
-	// A bucket policy could deny the copy, and notifications would send an event for each object, so
-	// finishBucket applies both settings after the copy.
-	j.drives.Hidden = []string{"policy", "notification"}
 	var before int64
-	o := migrate.Options{KeyID: j.target.S3.KeyID, KeepIDs: true, Progress: func(c migrate.Copied) {
+	o := j.options()
+	j.state.NotCopied = map[string][]string{}
+	o.OnOutcome = func(v migrate.Outcome) {
+		if v.Result == migrate.ResultFailed {
+			j.noteNotCopied(v.Bucket, versionName(v.Key, v.VersionID))
+		}
+	}
+	o.Progress = func(c migrate.Copied) {
 		j.progress(func() string {
 			done := min(before+c.SameBytes+c.Sent, inv.bytes)
 			return fmt.Sprintf("%s of %s (%d %%), at version %s of bucket %s", terminal.Bytes(done), terminal.Bytes(inv.bytes), 100*done/max(inv.bytes, 1), terminal.Count(c.Objects), c.Bucket)
 		})
-	}}
+	}
 	for _, bucket := range j.state.Buckets {
 		if !slices.Contains(j.state.Copied, bucket) {
-			if err := j.copyBucket(ctx, bucket, o); err != nil {
+			if err := j.copyBucket(ctx, bucket, inv.bytesOf[bucket], o); err != nil {
 				return err
 			}
 		}
@@ -233,56 +293,38 @@ func (j *Job) copyBuckets(ctx context.Context, inv inventory) error {
 	return nil
 }
 
-func (j *Job) copyBucket(ctx context.Context, bucket string, o migrate.Options) error {
-	failures := j.unread
+func (j *Job) copyBucket(ctx context.Context, bucket string, size int64, o migrate.Options) error {
+	failures := j.failures()
 	c, err := migrate.Bucket(ctx, j.drives.Source(), j.target.S3, bucket, o)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err != nil {
-		j.fail("%v", err)
+	if err == nil && c.Failed == 0 && c.NewBytes+c.SameBytes < size {
+		err = fmt.Errorf("only %d of its %d bytes were found for the copy: check the drives", c.NewBytes+c.SameBytes, size)
 	}
-	for _, f := range c.Failures {
-		j.fail("%s/%s: %s", bucket, f.What, f.Why)
-	}
-	j.unread += c.Failed - int64(len(c.Failures))
-	for _, f := range c.Unread {
-		j.fail("%s of %s: %s", f.What, bucket, f.Why)
-	}
-	for _, f := range c.Settings {
-		j.warn("%s of %s not taken over: %s", f.What, bucket, f.Why)
+	if j.record(c, err); err != nil || len(j.drives.Lost) > 0 {
+		j.noteNotCopied(bucket, unlisted)
 	}
 	for _, path := range j.drives.Unknown(bucket) { // MinIO did not serve unknown files either, and a cleanup keeps them
 		j.log("warning: %s not taken over: %s", path, diskstore.UnknownFile)
 	}
 	j.log("bucket %s: %s versions copied, %s there before, %s failed", bucket, terminal.Count(c.New), terminal.Count(c.Same), terminal.Count(c.Failed))
-	if j.unread > failures {
+	if j.failures() > failures || len(j.drives.Lost) > 0 {
 		return nil
 	}
 	j.state.Copied = append(j.state.Copied, bucket)
 	return j.state.write(j.Store)
 }
 
-// finishBucket applies the settings that would have interfered with the copy. The bucket policy is
-// applied last.
+// finishBucket applies the settings that would have interfered with the copy, or with a second attempt.
 func (j *Job) finishBucket(ctx context.Context, bucket string) {
+	j.record(migrate.Finish(ctx, j.drives.Source(), j.target.S3, bucket, j.options()))
 	b, err := j.drives.Bucket(bucket)
+	if err == nil {
+		err = j.setQuota(ctx, bucket, b.Quota)
+	}
 	if err != nil {
-		return // copyBucket has reported the error
-	}
-	if err := j.setQuota(ctx, bucket, b.Quota); err != nil {
-		j.warn("quota of %s not taken over: %v", bucket, err)
-	}
-	for _, s := range []struct {
-		name     string
-		document []byte
-	}{{"encryption", b.Encryption}, {"notification", b.Notifications}, {"policy", b.Policy}} {
-		if len(s.document) == 0 {
-			continue
-		}
-		if err := Put(ctx, j.target.S3, bucket, url.Values{s.name: {""}}, s.document); err != nil {
-			j.warn("%s of %s not taken over: %v", s.name, bucket, err)
-		}
+		j.fail("quota of "+bucket, err)
 	}
 }
 

@@ -9,19 +9,12 @@ import (
 	"net/url"
 
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
-	"hangar.example/hangar.git/shared/wire/remote"
 )
-
-// Open returns a client for a bucket of a store, or for the whole store if the bucket name is
-// empty.
-func Open(s migrate.Store, bucket string) (*remote.Bucket, error) {
-	return remote.Open(remote.Address{Endpoint: s.Endpoint, Name: bucket, Region: s.Region, KeyID: s.KeyID, Secret: s.Secret, Token: s.Token, Transport: s.Transport})
-}
 
 // Put creates a bucket or, if the query names a subresource such as "policy", uploads the given
 // document to that subresource.
 func Put(ctx context.Context, to migrate.Store, bucket string, query url.Values, document []byte) error {
-	b, err := Open(to, bucket)
+	b, err := to.Open(bucket)
 	if err != nil {
 		return err
 	}

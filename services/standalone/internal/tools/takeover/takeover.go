@@ -56,7 +56,8 @@ func (s *Settings) allows(word string) bool { return slices.Contains(s.Takeover,
 // Volume describes MinIO's drives, and Hangar's directories on them.
 type Volume struct {
 	Settings
-	Drives []string
+	// Drives are all named drives. Absent lists those among them that hold no data of Hangar.
+	Drives, Absent []string
 	// Store is Hangar's data directory, and BlockFolders are Hangar's folders on the other drives.
 	Store        string
 	BlockFolders []string
@@ -100,6 +101,14 @@ type state struct {
 	Finished   time.Time `json:"finished,omitzero"`
 	// Warnings name the settings and users that were not taken over, or differ.
 	Warnings []string `json:"warnings,omitempty"`
+	// Audited is false if release 1.0 made the takeover, which could skip versions and widen access.
+	Audited bool `json:"audited,omitempty"`
+	// NotCopied lists, by bucket, the versions that a partial takeover lacks: see versionName.
+	NotCopied map[string][]string `json:"notCopied,omitempty"`
+	// Absent lists the drives that were not mounted, and so hold no data of Hangar.
+	Absent []string `json:"absent,omitempty"`
+	// AgainUsed says that optionAgain has been set at every start since the takeover began.
+	AgainUsed bool `json:"againUsed,omitempty"`
 }
 
 const stateFormat = 1
@@ -153,13 +162,14 @@ func lastRun(drives []string) string {
 // Prepare decides, before the server starts, whether a MinIO volume must be taken over or checked.
 // If neither is needed, the job is nil and there may be a notice for the operator.
 func Prepare(v Volume) (job *Job, notice string, err error) {
-	v.Drives = slices.Clone(v.Drives)
-	for i, dir := range v.Drives {
-		if v.Drives[i], err = filepath.Abs(dir); err != nil {
-			return nil, "", err
-		}
+	if v.Drives, err = absolute(v.Drives); err != nil {
+		return nil, "", err
 	}
 	s, err := readState(v.Store)
+	if err == nil && s.AgainUsed && !v.allows(optionAgain) {
+		s.AgainUsed = false
+		err = s.write(v.Store)
+	}
 	if err != nil {
 		return nil, "", err
 	}
@@ -171,11 +181,11 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 		return nil, "", fmt.Errorf("the takeover into %s is unfinished, and MinIO's files are gone: mount its drives again", v.Store)
 	case !present:
 		return nil, "", nil
-	case s.Phase == "" && exists(filepath.Join(v.Store, datadir.AccessFile)):
-		return nil, "The volume also holds files of MinIO, which this store has never taken over. To copy them: hangar import " + strings.Join(v.Drives, " "), nil
-	case (s.Phase == phaseServing || s.Phase == phaseRemoved) && !ran:
-		return nil, cleanupNotice, nil
-	case s.Phase == phaseOutdated, s.Phase == phaseCopying && ran:
+	case s.Phase == "" && exists(filepath.Join(v.Store, datadir.AccessFile)), s.Phase == phaseRemoved:
+		return nil, ForeignFiles(v.Drives), nil
+	case s.Phase == phaseServing && !ran:
+		return nil, s.notice(), nil
+	case s.Phase == phaseOutdated, s.Phase == phaseCopying && (ran || !s.Audited):
 		if notice, err = v.clear(&s); err != nil {
 			return nil, "", err
 		}
@@ -188,7 +198,14 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 	return job, notice, err
 }
 
-const cleanupNotice = "MinIO's files are still on the volume, so you can go back to MinIO. To verify the copy and delete them: hangar minio cleanup"
+// notice is shown at each start while MinIO's files exist.
+func (s *state) notice() string {
+	text := "MinIO's files are still on the volume, so you can go back to MinIO. To verify the copy and delete them: hangar minio cleanup"
+	if len(s.Warnings) > 0 || s.Incomplete {
+		text += "\nNot everything of MinIO's was taken over. For the list: hangar minio cleanup --dry-run"
+	}
+	return text
+}
 
 // clear prepares for a new takeover, by renaming a store that has served clients, or deleting an
 // unfinished store. The data directory, which holds the state file, is handled last, so that the
@@ -237,7 +254,8 @@ func (v *Volume) open() (*diskstore.Store, error) {
 
 // begin starts a takeover. The state file is the first file that is written to the new store.
 func (j *Job) begin() error {
-	j.state = state{Format: stateFormat, Phase: phaseCopying, Drives: j.Drives, LastRun: lastRun(j.Drives)}
+	j.state = state{Format: stateFormat, Phase: phaseCopying, Drives: j.Drives, LastRun: lastRun(j.Drives),
+		Audited: true, Absent: j.Absent, AgainUsed: j.allows(optionAgain)}
 	drives, err := j.open()
 	if err != nil {
 		return err

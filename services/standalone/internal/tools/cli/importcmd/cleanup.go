@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,13 +34,13 @@ to MinIO.
 Nothing is deleted if a version differs, cannot be read or is missing in Hangar, or
 if MinIO has changed the volume since the takeover. --accept-missing tolerates
 versions that clients have deleted, and users and settings that the takeover
-skipped. Files that MinIO did not write are kept. Encrypted objects need
-MINIO_KMS_SECRET_KEY.`,
+skipped, but no version that was never copied. Files that MinIO did not write are
+kept. Encrypted objects need MINIO_KMS_SECRET_KEY.`,
 		Example: "  hangar minio cleanup --data /data --dry-run\n  docker compose exec minio hangar minio cleanup",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return minioCleanup(c, cmd, f) },
 	}
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only verify")
-	cmd.Flags().BoolVar(&f.acceptMissing, "accept-missing", false, "continue even if versions, users or settings are missing in Hangar")
+	cmd.Flags().BoolVar(&f.acceptMissing, "accept-missing", false, "continue even if clients have deleted versions, or users or settings are missing in Hangar")
 	cmd.Flags().BoolVar(&f.force, "force", false, "delete MinIO's files even if the verification fails")
 	return c.Dangerous(cmd)
 }
@@ -62,6 +61,9 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 		if err := verifyTakeover(c, cmd, cleanup, dir, f); err != nil {
 			return err
 		}
+	}
+	if len(cleanup.Drives()) > 1 {
+		fmt.Fprintln(cmd.ErrOrStderr(), "MinIO's files have erasure coding. On one machine Hangar keeps one copy, so a failed drive then loses data: set up a backup first.")
 	}
 	if f.dryRun {
 		return nil
@@ -87,11 +89,8 @@ func verifyTakeover(c *command.CLI, cmd *cobra.Command, cleanup *takeover.Cleanu
 	if err != nil {
 		return err
 	}
-	progress, pause := terminal.NewProgress(cmd.ErrOrStderr()), time.Minute
-	if progress.Live() {
-		pause = time.Second / 10
-	}
-	report, err := cleanup.Verify(cmd.Context(), hangar, throttle(pause, func(line string) { _ = progress.Show(line + "\n") }))
+	progress := terminal.NewProgress(cmd.ErrOrStderr())
+	report, err := cleanup.Verify(cmd.Context(), hangar, showProgress(progress))
 	if err = errors.Join(err, progress.Clear()); err != nil {
 		return err
 	}
@@ -99,7 +98,7 @@ func verifyTakeover(c *command.CLI, cmd *cobra.Command, cleanup *takeover.Cleanu
 	case err != nil || f.force:
 		return err
 	case report.Failed > 0:
-		return command.PartialError(errors.New("the verification has failed, and nothing was deleted: see above. --force deletes MinIO's files anyway"))
+		return command.PartialError(errors.New("the verification has failed, and nothing was deleted: see above. " + cmp.Or(cleanup.Advice(report), "--force deletes MinIO's files anyway")))
 	case (report.Missing > 0 || len(report.Warnings) > 0) && !f.acceptMissing:
 		return command.PartialError(errors.New("the versions, users or settings above exist only in MinIO's files, and nothing was deleted. If you do not need them, say --accept-missing"))
 	}
@@ -124,7 +123,7 @@ func printVerification(p *terminal.Page, r takeover.Verification) {
 		p.Line(terminal.Plural(r.Replaced, "version"), " overwritten since the takeover")
 	}
 	if r.Missing > 0 {
-		p.Line(terminal.Warn(terminal.Plural(r.Missing, "version")+" missing in Hangar"), ":", firstKeys(r.MissingKeys))
+		p.Line(terminal.Warn(terminal.Plural(r.Missing, "version")+" copied, and deleted in Hangar since"), ":", firstKeys(r.MissingKeys))
 	}
 	for _, text := range r.Warnings {
 		p.Line(terminal.Warn("At the takeover"), ": ", text)

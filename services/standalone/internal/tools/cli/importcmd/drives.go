@@ -1,8 +1,12 @@
 package importcmd
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -32,29 +36,71 @@ func (m *importer) openDrives(folders []string) (s migrate.Store, err error) {
 	return m.drives.Source(), nil
 }
 
-// finishBucket handles the data of a bucket on MinIO's drives that the S3 API cannot express.
-// finishBucket copies the quota, and reports lost objects and files that belong to no object.
-func (m *importer) finishBucket(c *command.CLI, cmd *cobra.Command, b *migrate.Copied) {
-	for _, lost := range m.drives.Lost {
-		b.Unread = append(b.Unread, migrate.Failure{What: "objects", Why: lost})
+// finishBucket copies the quota of a MinIO bucket. For drives, it also reports lost objects and files
+// that belong to no object.
+func (m *importer) finishBucket(c *command.CLI, cmd *cobra.Command, from migrate.Store, b *migrate.Copied) {
+	if m.drives != nil {
+		for _, lost := range m.drives.Lost {
+			b.Record(migrate.SettingUnread, "objects", lost)
+		}
+		for _, path := range m.drives.Unknown(b.Bucket) {
+			b.Record(migrate.SettingUnread, path, diskstore.UnknownFile)
+		}
 	}
-	for _, path := range m.drives.Unknown(b.Bucket) {
-		b.Unread = append(b.Unread, migrate.Failure{What: path, Why: diskstore.UnknownFile})
+	size, err := m.readQuota(cmd.Context(), from, b.Bucket)
+	if err == nil && size > 0 {
+		err = m.setQuota(c, cmd, b.Bucket, size)
 	}
-	set, err := m.drives.Bucket(b.Bucket)
-	if err == nil && set.Quota > 0 {
-		err = setQuota(c, cmd, b.Bucket, set.Quota)
-	}
-	if err != nil {
-		b.Unread = append(b.Unread, migrate.Failure{What: "quota", Why: err.Error()})
+	switch {
+	case errors.Is(err, errQuotaHidden):
+		b.Record(migrate.SettingDiffers, "quota", err.Error())
+	case errors.Is(err, migrate.ErrTargetDiffers):
+		b.Record(migrate.SettingMissing, "quota", err.Error())
+	case err != nil:
+		b.Record(migrate.SettingUnread, "quota", err.Error())
 	}
 }
 
-// setQuota sets the size quota of a bucket, unless the bucket already has a size quota.
-func setQuota(c *command.CLI, cmd *cobra.Command, name string, size int64) error {
+var errQuotaHidden = errors.New("if there is one, it is not copied: reading it needs admin:GetBucketQuota")
+
+// readQuota returns the size quota of a MinIO bucket, or 0.
+func (m *importer) readQuota(ctx context.Context, from migrate.Store, bucket string) (int64, error) {
+	if m.drives != nil {
+		b, err := m.drives.Bucket(bucket)
+		return b.Quota, err
+	}
+	store, err := from.Open("")
+	if err != nil {
+		return 0, err
+	}
+	defer store.Close()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	resp, err := store.Raw(ctx, http.MethodGet, "minio/admin/v3/get-bucket-quota", url.Values{"bucket": {bucket}}, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	var q struct{ Quota, Size int64 }
+	switch status := resp.StatusCode; {
+	case status == http.StatusOK:
+		err = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&q)
+	case status >= http.StatusInternalServerError && status != http.StatusNotImplemented:
+		err = fmt.Errorf("MinIO answers %s", resp.Status)
+	case status != http.StatusNotFound:
+		err = errQuotaHidden
+	}
+	return max(q.Quota, q.Size), err
+}
+
+// setQuota sets the size quota of a bucket. Only --overwrite replaces another one.
+func (m *importer) setQuota(c *command.CLI, cmd *cobra.Command, name string, size int64) error {
 	_, b, err := c.FindBucket(cmd, name)
-	if err != nil || b.Quotas.MaxSize != nil {
+	if err != nil {
 		return err
+	}
+	if have := b.Quotas.MaxSize; have != nil && *have != size && !m.overwrite {
+		return migrate.ErrTargetDiffers
 	}
 	b.Quotas.MaxSize = &size
 	_, err = c.Post(cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, adminv2.BucketUpdate{Quotas: new(adminv2.QuotaUpdate(b.Quotas))})

@@ -15,20 +15,22 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/time/rate"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
+	"hangar.example/hangar.git/services/standalone/internal/tools/garage"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/wire/remote"
 )
 
 // importer holds the flags and the state of hangar import.
@@ -38,6 +40,13 @@ type importer struct {
 	partial, users          bool
 	parallel                int
 	drives                  *diskstore.Store // nil unless the source is MinIO's drives
+
+	garageAdmin, garageK2V, k2v string
+	acceptMissing, merge        bool
+	garage                      *garage.Import   // nil unless the source is Garage
+	catalog                     *migrate.Catalog // nil if the admin token may not read it
+	// rest has the outcomes that belong to no bucket.
+	rest ledger.Ledger
 }
 
 // Command returns hangar import.
@@ -56,6 +65,12 @@ either side unless you pass --delete. --back copies from Hangar to the other sto
 From MinIO, users, groups, policies and service accounts are imported too, with
 their secrets, unless buckets are named. Users that exist in Hangar are not changed.
 
+From Garage, --garage-admin and its admin token in GARAGE_ADMIN_TOKEN replace the
+credentials, and also bring keys, permissions, aliases and quotas. --garage-k2v adds
+K2V items. See docs/operations/garage.md.
+
+The exit code is 6 if an object, a user or a setting did not come along.
+
 If MinIO no longer runs, FROM lists its drives: the directories that it was started
 on. They are only read, and some may be missing. Encrypted objects need
 MINIO_KMS_SECRET_KEY. See docs/operations/import.md and
@@ -71,12 +86,17 @@ docs/operations/minio-disks.md.`,
 	cmd.Flags().BoolVar(&m.partial, "partial", false, "skip noncurrent versions, tags, locks and settings that the key may not read; the report lists them")
 	cmd.Flags().BoolVar(&m.users, "users", false, "import MinIO's users, groups, policies and service accounts (default: if no bucket is named)")
 	cmd.Flags().IntVar(&m.parallel, "parallel", 0, "how many objects are copied at once (default 16)")
+	cmd.Flags().BoolVar(&m.acceptMissing, "accept-missing", false, "exit with 0 even if the target cannot have some settings; --partial implies it")
+	cmd.Flags().StringVar(&m.garageAdmin, "garage-admin", "", "URL of Garage's Admin API; the token is read from GARAGE_ADMIN_TOKEN or GARAGE_ADMIN_TOKEN_FILE")
+	cmd.Flags().StringVar(&m.garageK2V, "garage-k2v", "", "URL of Garage's K2V API")
+	cmd.Flags().StringVar(&m.k2v, "k2v", "", "URL of Hangar's K2V endpoint (default from --data)")
+	cmd.Flags().BoolVar(&m.merge, "merge", false, "treat a bucket of Garage and a non-empty bucket with its name as the same bucket")
 	return cmd
 }
 
 // externalStore returns the address and the credentials of the other S3 store.
-func externalStore(at string) (migrate.Store, error) {
-	s := migrate.Store{
+func (m *importer) externalStore(at string) (s migrate.Store, err error) {
+	s = migrate.Store{
 		Endpoint: at, Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 		KeyID: os.Getenv("AWS_ACCESS_KEY_ID"), Secret: os.Getenv("AWS_SECRET_ACCESS_KEY"), Token: os.Getenv("AWS_SESSION_TOKEN"),
 	}
@@ -85,10 +105,13 @@ func externalStore(at string) (migrate.Store, error) {
 	} else if u, err := url.Parse(at); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return s, fmt.Errorf("%q is no URL such as http://old:9000", at)
 	}
-	if s.KeyID == "" || s.Secret == "" {
-		return s, errors.New("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the other store")
+	if m.garageAdmin != "" {
+		s.KeyID = "" // the import creates its own key
+	} else if s.KeyID == "" || s.Secret == "" {
+		return s, errors.New("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY to a key of the other store; for Garage, see --garage-admin")
 	}
-	return s, nil
+	s.Transport, err = remote.BundleTransport(os.Getenv)
+	return s, err
 }
 
 // source parses the arguments, and returns the source store, a string that identifies the source,
@@ -101,14 +124,17 @@ func (m *importer) source(args []string) (s migrate.Store, at string, buckets []
 	if m.users && m.back {
 		return s, "", nil, command.UsageError(errors.New("--users and --back exclude each other"))
 	}
-	if folders, buckets := diskstore.Folders(args); len(folders) > 0 {
+	if m.garageAdmin == "" && m.garageK2V != "" || m.garageAdmin != "" && (m.back || m.users) {
+		return s, "", nil, command.UsageError(errors.New("--garage-k2v needs --garage-admin, which excludes --back and --users"))
+	}
+	if folders, buckets := diskstore.Folders(args); len(folders) > 0 && m.garageAdmin == "" {
 		s, err = m.openDrives(folders)
 		if err != nil {
 			return s, "", nil, err
 		}
 		return s, m.drives.ID, buckets, nil
 	}
-	s, err = externalStore(args[0])
+	s, err = m.externalStore(args[0])
 	return s, args[0], args[1:], command.UsageError(err)
 }
 
@@ -130,24 +156,34 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 	if err != nil {
 		return err
 	}
-	from, to := old, hangar
-	if m.back {
-		from, to = to, from
+	done, err := m.copy(c, cmd, old, hangar, buckets, report)
+	if m.garage != nil {
+		err = errors.Join(err, m.garage.End(cmd.Context()))
+		m.rest.Add(m.garage.Ledger.Report()...)
 	}
-	done, err := m.copy(c, cmd, hangar.KeyID, from, to, buckets, report)
-	err = errors.Join(err, end())
-	if len(done) > 0 { // print the results even after an interruption
+	if err = errors.Join(err, end()); len(done) > 0 || err == nil { // print the results even after an interruption
 		err = errors.Join(err, c.Print(cmd, done, func(p *terminal.Page) { printImported(p, done, m) }))
 	}
 	if cmd.Context().Err() != nil {
 		return cmp.Or(err, cmd.Context().Err())
 	}
-	complete, failed := m.importRest(c, cmd, old, len(buckets) == 0)
-	if err = errors.Join(err, failed); err != nil {
-		return err
+	err = errors.Join(err, m.importRest(c, cmd, old, len(buckets) == 0))
+	var all ledger.Ledger
+	all.Add(m.rest.Report()...)
+	report.addOthers("", m.rest.Report())
+	for _, b := range done {
+		all.Add(b.Report...)
 	}
-	if !complete || slices.ContainsFunc(done, func(b migrate.Copied) bool { return !b.Complete() }) {
+	return cmp.Or(err, m.verdict(all.Report()))
+}
+
+// verdict derives the exit code from the ledger of the whole import.
+func (m *importer) verdict(r ledger.Report) error {
+	switch missing := r.Of(migrate.SettingMissing).Count; {
+	case r.Count(ledger.Failed) > missing:
 		return command.PartialError(errors.New("not everything was copied: see above, and repeat the command"))
+	case missing > 0 && !m.acceptMissing && !m.partial:
+		return command.PartialError(errors.New("some settings or data were not taken over: see above. If you do not need them, pass --accept-missing"))
 	}
 	return nil
 }
@@ -185,23 +221,24 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 	}
 	kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
 	s = migrate.Store{Endpoint: cmp.Or(m.s3, kept.S3Endpoint, "http://127.0.0.1:3900"), Region: kept.Region, KeyID: id, Secret: secret}
+	m.k2v = cmp.Or(m.k2v, kept.K2VEndpoint)
 	s.Transport, _ = api.HTTP.Transport.(*http.Transport)
 	return s, end, nil
 }
 
-func (m *importer) copy(c *command.CLI, cmd *cobra.Command, key string, from, to migrate.Store, buckets []string, report *csvReport) (done []migrate.Copied, err error) {
-	if len(buckets) == 0 && !m.back {
-		if buckets, err = migrate.Buckets(cmd.Context(), from); err != nil {
-			return nil, fmt.Errorf("the buckets of the other store cannot be listed: %w", err)
-		}
-	}
-	if len(buckets) == 0 && m.back {
+// copy copies the named buckets, or all buckets.
+func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, names []string, report *csvReport) ([]migrate.Copied, error) {
+	if len(names) == 0 && m.back {
 		return nil, command.UsageError(errors.New("name the buckets to copy"))
 	}
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
+	buckets, err := m.findBuckets(cmd.Context(), c, &old, hangar, names, showProgress(progress))
+	if err != nil {
+		return nil, errors.Join(err, progress.Clear())
+	}
 	o := migrate.Options{Parallel: m.parallel, Overwrite: m.overwrite, Delete: m.remove, Partial: m.partial, OnOutcome: report.add}
 	if !m.back {
-		o.KeyID, o.KeepIDs = key, true
+		o.KeyID, o.KeepIDs = hangar.KeyID, true
 	}
 	left := func(migrate.Copied) string { return "" }
 	o.Progress = func(b migrate.Copied) {
@@ -211,21 +248,16 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, key string, from, to
 		o.Progress = throttle(time.Minute, o.Progress)
 	}
 	var failed error
-	for _, name := range buckets {
-		if err := grantBucket(c, cmd, key, name, m.back); err != nil {
-			failed = errors.Join(failed, err)
-			continue
-		}
+	done := []migrate.Copied{}
+	for _, b := range buckets {
 		if m.drives != nil {
-			left = estimate(m.drives.Used(name), time.Now())
+			left = estimate(m.drives.Used(garage.Name(&b)), time.Now())
 		}
-		one, err := migrate.Bucket(cmd.Context(), from, to, name, o)
-		if m.drives != nil && err == nil {
-			m.finishBucket(c, cmd, &one)
+		one, err := m.copyBucket(c, cmd, old, hangar, &b, o)
+		if err != nil && one.Failed == 0 && cmd.Context().Err() == nil { // otherwise the table would show the bucket as complete
+			one.Record(migrate.ResultFailed.Outcome(), "*", err.Error())
 		}
-		if err != nil && one.Complete() && cmd.Context().Err() == nil { // otherwise the table would show the bucket as complete
-			one.Failed, one.Failures = 1, []migrate.Failure{{What: "*", Why: err.Error()}}
-		}
+		report.addOthers(one.Bucket, one.Report)
 		done = append(done, one)
 		failed = errors.Join(failed, err)
 		if cmd.Context().Err() != nil {
@@ -233,6 +265,40 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, key string, from, to
 		}
 	}
 	return done, errors.Join(failed, progress.Clear())
+}
+
+func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, b *adminv2.BucketInfo, o migrate.Options) (one migrate.Copied, err error) {
+	ctx, name := cmd.Context(), garage.Name(b)
+	var paired *migrate.NotedBucket
+	if m.garage == nil || b.Created.IsZero() { // Garage lists every bucket that the key can use
+		o.Notes, err = m.catalog.Notes(name), grantBucket(c, cmd, hangar.KeyID, name, m.back)
+	} else if paired, err = m.garage.Pair(ctx, b); err == nil {
+		o.Notes, o.SourceName, o.TargetName = paired.Notes, string(b.ID), string(paired.ID)
+	}
+	switch {
+	case err != nil:
+		return migrate.Copied{Bucket: name}, fmt.Errorf("bucket %s: %w", name, err)
+	case m.back:
+		o.Notes, o.SourceName, o.TargetName = nil, o.TargetName, ""
+		return migrate.Bucket(ctx, hangar, old, name, o)
+	}
+	switch one, err = migrate.Bucket(ctx, old, hangar, name, o); {
+	case err != nil:
+	case paired != nil:
+		m.garage.Finish(ctx, b, paired, &one)
+	case one.FromMinIO:
+		m.finishBucket(c, cmd, old, &one)
+	}
+	return one, err
+}
+
+// showProgress returns a function that shows a line: often on a terminal, else once a minute.
+func showProgress(progress *terminal.Progress) func(line string) {
+	pause := time.Minute
+	if progress.Live() {
+		pause = time.Second / 10
+	}
+	return throttle(pause, func(line string) { _ = progress.Show(line + "\n") })
 }
 
 // throttle returns a function that runs the callback at most once per interval, and not during the

@@ -1,6 +1,7 @@
 package importcmd
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,4 +38,12 @@ func TestEstimate(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestReportCellsAreNoFormulas(t *testing.T) {
+	for text, quoted := range map[string]bool{"=1+1": true, " @SUM(A1)": true, "-2": true, "\tx": true, "'x": true, "a=b": false, "": false} {
+		if got := quoteCell(text); (got != text) != quoted || strings.TrimPrefix(got, "'") != text {
+			t.Errorf("%q becomes %q", text, got)
+		}
+	}
 }

@@ -4,10 +4,12 @@ import (
 	"encoding/csv"
 	"errors"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 )
@@ -31,9 +33,40 @@ func newCSVReport(path string) (*csvReport, error) {
 }
 
 func (r *csvReport) add(o migrate.Outcome) {
-	if r.lines != nil { // csvReport.close reports write errors
-		_ = r.lines.Write([]string{o.Bucket, o.Key, o.VersionID, strconv.FormatInt(o.Bytes, 10), strings.Trim(o.ETag, `"`), string(o.Result), o.Why})
+	r.write(o.Bucket, o.Key, o.VersionID, strconv.FormatInt(o.Bytes, 10), strings.Trim(o.ETag, `"`), string(o.Result), o.Why)
+}
+
+// addOthers adds the settings of a bucket, or the items that belong to no bucket, as rows without a key.
+func (r *csvReport) addOthers(bucket string, outcomes ledger.Report) {
+	for _, g := range outcomes {
+		if bucket == "" || slices.Contains([]ledger.Outcome{migrate.SettingUnread, migrate.SettingMissing, migrate.SettingDiffers}, g.Outcome) {
+			for _, item := range g.Items {
+				r.write(bucket, "", "", "0", "", g.Reason, item.String())
+			}
+		}
 	}
+}
+
+func (r *csvReport) write(cells ...string) {
+	if r.lines == nil {
+		return
+	}
+	for i, text := range cells {
+		cells[i] = quoteCell(text)
+	}
+	_ = r.lines.Write(cells) // csvReport.close reports write errors
+}
+
+// formulaStart matches text that a spreadsheet would evaluate, or that begins with the escape itself.
+var formulaStart = regexp.MustCompile(`^(['\t\r\n]|[\s\pZ]*[-=+@－＝＋＠])`)
+
+// quoteCell keeps a spreadsheet from running a cell as a formula. To get the text back, remove one
+// leading apostrophe.
+func quoteCell(text string) string {
+	if formulaStart.MatchString(text) {
+		return "'" + text
+	}
+	return text
 }
 
 func (r *csvReport) close() error {
@@ -58,7 +91,7 @@ func printImported(p *terminal.Page, done []migrate.Copied, m *importer) {
 	for _, b := range done {
 		printImportedBucket(p, &b)
 	}
-	if !m.back && slices.ContainsFunc(done, func(b migrate.Copied) bool { return b.New > 0 }) {
+	if !m.back && m.garageAdmin == "" && slices.ContainsFunc(done, func(b migrate.Copied) bool { return b.New > 0 }) {
 		p.Line("Let keys use new buckets with: hangar bucket allow BUCKET KEY --read --write")
 	}
 }
@@ -70,11 +103,17 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 	if more := b.Failed - int64(len(b.Failures)); more > 0 {
 		p.Line("and ", terminal.Plural(more, "other object"), " of ", b.Bucket, ": --report FILE names all")
 	}
-	for _, s := range b.Settings {
-		p.Line(terminal.Warn("Not taken over"), ": ", s.What, " of ", b.Bucket, ": ", s.Why)
+	for _, s := range b.Report.Of(migrate.SettingMissing).Items {
+		p.Line(terminal.Bad("Not taken over"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
+	}
+	for _, s := range b.Report.Of(migrate.SettingDiffers).Items {
+		p.Line(terminal.Warn("Differs"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
+	}
+	if g := b.Report.Of(migrate.ResultExpired.Outcome()); g.Count > 0 {
+		p.Line(terminal.Plural(g.Count, "old version"), " of ", b.Bucket, " not copied: ", g.Reason)
 	}
 	for _, s := range b.Unread {
-		p.Line(terminal.Bad("Not read"), ": ", s.What, " of ", b.Bucket, ": ", s.Why)
+		p.Line(terminal.Bad("Failed"), ": ", s.What, " of ", b.Bucket, ": ", s.Why)
 	}
 	if b.ChangedInTarget > 0 {
 		p.Line(terminal.Plural(b.ChangedInTarget, "object"), " of ", b.Bucket, " changed in the target, and not overwritten (--overwrite takes the source's):", firstKeys(b.Changed))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
@@ -21,46 +22,45 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// importRest handles MinIO's data outside of buckets: users, and stray files on the drives. The
-// parameter `whole` is true if the command line names no bucket.
-func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.Store, whole bool) (complete bool, err error) {
+// importRest handles MinIO's users and stray files, and prints all outcomes that belong to no bucket.
+// The parameter `whole` is true if the command line names no bucket.
+func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.Store, whole bool) (err error) {
 	p := c.Page(cmd)
 	if c.JSON() { // keep standard output for the JSON array of buckets
 		p = terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
 	}
-	defer func() { err = errors.Join(err, p.Flush()) }()
-	complete = true
+	defer func() {
+		for _, g := range m.rest.Report() {
+			if g.Status == ledger.Done {
+				p.Line(terminal.Count(g.Count), " ", g.Reason)
+			}
+		}
+		p.Ledger(m.rest.Report())
+		err = errors.Join(err, p.Flush())
+	}()
 	if whole && m.drives != nil {
 		files, err := m.drives.Outside()
 		if err != nil {
-			return false, err
+			return err
 		}
 		for _, f := range files {
-			complete = false
-			p.Line(terminal.Bad("Not read"), ": ", filepath.Join(f.Drive, f.Path), ": ", diskstore.UnknownFile)
+			m.rest.Record(migrate.SettingUnread, ledger.Item{Name: filepath.Join(f.Drive, f.Path), Detail: diskstore.UnknownFile})
 		}
 	}
-	if !m.users && (!whole || m.back || cmd.Flags().Changed("users")) {
-		return complete, nil
+	if !m.users && (!whole || m.back || m.garage != nil || cmd.Flags().Changed("users")) {
+		return nil
 	}
-	users, err := m.readUsers(cmd.Context(), from)
+	users, unread := m.readUsers(cmd.Context(), from)
 	switch {
-	case errors.Is(err, miniousers.ErrNoMinIO) && !m.users:
-		return complete, nil
-	case errors.Is(err, miniousers.ErrRefused) && !m.users:
-		p.Line(terminal.Warn("Users were not imported"), ": ", err.Error())
-		return complete, nil
-	case err != nil:
-		p.Line(terminal.Bad("Users were not imported"), ": ", err.Error())
-		return false, nil
+	case unread == nil:
+		return m.importUsers(c, cmd, p, users)
+	case errors.Is(unread, miniousers.ErrNoMinIO) && !m.users:
+	case errors.Is(unread, miniousers.ErrRefused) && !m.users:
+		m.rest.Record(unseen, ledger.Item{Name: "Users were not imported", Detail: unread.Error()})
+	default:
+		m.rest.Record(migrate.SettingUnread, ledger.Item{Name: "Users were not imported", Detail: unread.Error()})
 	}
-	done, err := command.Submit[adminv2.UsersImported](c, cmd, "ImportUsers", nil, users.Request)
-	if err != nil {
-		return false, fmt.Errorf("users: %w", err)
-	}
-	done = users.Merge(done)
-	printUsersImported(p, done)
-	return complete && len(done.Failures) == 0, nil
+	return nil
 }
 
 func (m *importer) readUsers(ctx context.Context, from migrate.Store) (miniousers.Import, error) {
@@ -76,7 +76,7 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (miniouser
 	if from.Endpoint == "" { // the source is Amazon S3
 		return miniousers.Import{}, miniousers.ErrNoMinIO
 	}
-	store, err := takeover.Open(from, "")
+	store, err := from.Open("")
 	if err != nil {
 		return miniousers.Import{}, err
 	}
@@ -93,12 +93,21 @@ func (m *importer) readUsers(ctx context.Context, from migrate.Store) (miniouser
 	return ids.Convert(root, time.Now()), nil
 }
 
-func printUsersImported(p *terminal.Page, done adminv2.UsersImported) {
+var userFailed = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
+
+func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, users miniousers.Import) error {
+	done, err := users.Submit(cmd.Context(), func(_ context.Context, batch adminv2.UserImport) (adminv2.UsersImported, error) {
+		return command.Submit[adminv2.UsersImported](c, cmd, "ImportUsers", nil, batch)
+	})
+	if err != nil {
+		return fmt.Errorf("users: %w", err)
+	}
 	p.Line(takeover.UserSummary(done))
 	for _, text := range done.Failures {
-		p.Line(terminal.Bad("Not imported"), ": ", text)
+		m.rest.Record(userFailed, ledger.Item{Name: text})
 	}
-	for _, text := range done.Warnings {
+	for _, text := range done.Warnings { // all of them, which is more than a ledger names
 		p.Line(terminal.Warn("Differs"), ": ", text)
 	}
+	return nil
 }

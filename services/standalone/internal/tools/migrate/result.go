@@ -1,0 +1,151 @@
+package migrate
+
+import (
+	"slices"
+
+	"hangar.example/hangar.git/internal/ledger"
+)
+
+// Copied is the result of copying one bucket.
+type Copied struct {
+	Bucket string `json:"bucket"`
+	// Objects and Bytes count all versions in the source.
+	Objects int64 `json:"objects"`
+	Bytes   int64 `json:"bytes"`
+	// New and NewBytes count the versions that were copied.
+	New      int64 `json:"copied"`
+	NewBytes int64 `json:"copiedBytes"`
+	// Sent counts the transferred bytes, including the bytes of unfinished objects.
+	Sent int64 `json:"-"`
+	Same int64 `json:"alreadyThere"`
+	// SameBytes is the total size of the versions that the target already had.
+	SameBytes int64 `json:"-"`
+	// ChangedInTarget counts the versions that were not copied because the object has changed in the
+	// target.
+	ChangedInTarget int64 `json:"changedInTarget"`
+	// Extra counts the objects and versions that only the target has. Deleted counts the extra
+	// objects and versions that Options.Delete has removed.
+	Extra   int64 `json:"onlyInTarget"`
+	Deleted int64 `json:"deleted"`
+	// BySize counts the copies that were verified only by size, because the source has no MD5 for
+	// them.
+	BySize int64 `json:"comparedBySize"`
+	// Decrypted counts the versions that are encrypted in the source but not in the target.
+	Decrypted int64 `json:"decrypted,omitempty"`
+	Failed    int64 `json:"failed"`
+	// Failures, Changed and Extras name the first few objects counted in Failed, ChangedInTarget and
+	// Extra, respectively.
+	Failures []Failure `json:"failures,omitempty"`
+	Changed  []string  `json:"changed,omitempty"`
+	Extras   []string  `json:"extras,omitempty"`
+	// Settings lists the settings that were not copied, with the reasons.
+	Settings []Failure `json:"settings,omitempty"`
+	// Unread lists the settings that could not be read from the source, with the reasons.
+	Unread []Failure `json:"untold,omitempty"`
+	// FromMinIO says that the source is a MinIO server, or its drives.
+	FromMinIO bool `json:"-"`
+	// Report is the ledger from which the outcomes above are derived.
+	Report ledger.Report `json:"outcomes,omitempty"`
+}
+
+// Failure names an object or a setting that was not copied, and gives the reason.
+type Failure struct {
+	What string `json:"what"`
+	Why  string `json:"why"`
+}
+
+// Outcome is the result of copying one version.
+type Outcome struct {
+	Bucket, Key, VersionID, ETag string
+	Bytes                        int64
+	Result                       Result
+	Why                          string // the reason for ResultFailed
+}
+
+// Result classifies an Outcome.
+type Result string
+
+// The values of Result.
+const (
+	ResultCopied  Result = "copied"
+	ResultBySize  Result = "copied, compared by size"
+	ResultSame    Result = "there before"
+	ResultChanged Result = "changed in the target"
+	ResultExtra   Result = "only in the target"
+	ResultDeleted Result = "deleted from the target"
+	ResultExpired Result = "expired by a lifecycle rule of the target"
+	ResultFailed  Result = "failed"
+)
+
+// Outcomes of a setting, or of a kind of data such as the tags of objects.
+var (
+	// SettingUnread is a failure that another attempt may overcome.
+	SettingUnread = ledger.Outcome{Status: ledger.Failed, Reason: "not read or not saved"}
+	// SettingMissing means that the target cannot have the setting, or has another value.
+	SettingMissing = ledger.Outcome{Status: ledger.Failed, Reason: "not taken over"}
+	// SettingDiffers is a difference that the user has chosen, or that loses nothing.
+	SettingDiffers = ledger.Outcome{Status: ledger.Skipped, Reason: "different in the target"}
+)
+
+// Outcome returns the ledger's form of r.
+func (r Result) Outcome() ledger.Outcome {
+	o := ledger.Outcome{Status: ledger.Done, Reason: string(r)}
+	switch r {
+	case ResultChanged, ResultExtra, ResultExpired:
+		o.Status = ledger.Skipped
+	case ResultFailed:
+		o.Status = ledger.Failed
+	}
+	return o
+}
+
+// Record adds an item to the result.
+func (c *Copied) Record(o ledger.Outcome, name, detail string) {
+	var l ledger.Ledger
+	l.Add(c.Report...)
+	l.Record(o, ledger.Item{Name: name, Detail: detail})
+	c.derive(l.Report())
+}
+
+// derive computes the counts and lists of c from the ledger.
+func (c *Copied) derive(r ledger.Report) {
+	of := func(result Result) ledger.Group { return r.Of(result.Outcome()) }
+	keys := func(result Result) []string { return slices.Compact(slices.Sorted(slices.Values(of(result).Names()))) }
+	failures := func(o ledger.Outcome) (all []Failure) {
+		for _, item := range r.Of(o).Items {
+			all = append(all, Failure{item.Name, item.Detail})
+		}
+		return all
+	}
+	c.Report, c.BySize, c.Deleted = r, of(ResultBySize).Count, of(ResultDeleted).Count
+	c.New, c.NewBytes = of(ResultCopied).Count+c.BySize, of(ResultCopied).Bytes+of(ResultBySize).Bytes
+	c.Same, c.SameBytes = of(ResultSame).Count, of(ResultSame).Bytes
+	c.ChangedInTarget, c.Changed = of(ResultChanged).Count, keys(ResultChanged)
+	c.Extra, c.Extras = of(ResultExtra).Count, keys(ResultExtra)
+	c.Failed, c.Failures = of(ResultFailed).Count, failures(ResultFailed.Outcome())
+	c.Settings, c.Unread = append(failures(SettingMissing), failures(SettingDiffers)...), failures(SettingUnread)
+}
+
+// result returns the result so far. The caller must hold m.mu.
+func (m *migration) result() Copied {
+	m.done.derive(m.ledger.Report())
+	m.done.FromMinIO = m.from.IsMinIO()
+	return m.done
+}
+
+// report records the result for one version, and passes it to Options.OnOutcome.
+func (m *migration) report(key string, v version, r Result, why string) {
+	m.ledger.Record(r.Outcome(), ledger.Item{Name: key, Detail: why, Bytes: v.Size})
+	m.update(func(c *Copied) {
+		if m.o.OnOutcome != nil {
+			m.o.OnOutcome(Outcome{Bucket: c.Bucket, Key: key, VersionID: v.ID, ETag: v.ETag, Bytes: v.Size, Result: r, Why: why})
+		}
+	})
+}
+
+// recordSetting records the outcome of a setting or of a kind of data, once for each name.
+func (m *migration) recordSetting(o ledger.Outcome, name, why string) {
+	if _, again := m.recorded.LoadOrStore(o.Reason+name, nil); !again {
+		m.ledger.Record(o, ledger.Item{Name: name, Detail: why})
+	}
+}
