@@ -359,7 +359,7 @@ func (w *world) importBucket(int) {
 	if to.kind == unversioned && from.kind != unversioned {
 		to.kind = versioned
 	}
-	to.hangar("import", from.s3URL, bucketName)
+	to.hangar("import", from.s3URL, bucketName, "--accept-missing") // replication rules are not imported
 	for _, v := range from.versions {
 		if v.id != null && !slices.ContainsFunc(to.versions, v.is) {
 			to.versions = append(to.versions, v)

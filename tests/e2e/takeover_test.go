@@ -248,7 +248,7 @@ func TestTakeover(t *testing.T) {
 		}
 	}
 	v.await(p, func() bool { // the admin service collects warnings periodically
-		return strings.Contains(harness.Command(t, v.env, harness.Bin(t, "hangar"), "health"), "S3 clients wait")
+		return strings.Contains(harness.Command(t, v.env, harness.Bin(t, "hangar"), "status"), "S3 clients wait")
 	})
 	v.hangar(1, "has not finished", "minio", "cleanup", "--yes")
 	p.Kill()
@@ -347,7 +347,7 @@ func TestTakeoverAndBack(t *testing.T) {
 	v.refusesToStart([]string{"HANGAR_MINIO_TAKEOVER=again"}, "failed: plain/lost", "HANGAR_MINIO_TAKEOVER=partial")
 	p = v.awaitLog(v.startHangar("HANGAR_MINIO_TAKEOVER=partial", "MINIO_NOTIFY_WEBHOOK_ENABLE_HOOK=off"), ready)
 	expect(p, "a c")
-	v.hangar(6, "At the takeover: notification of plain not taken over", "minio", "cleanup", "--yes", "--accept-missing")
+	v.hangar(6, "At the takeover: notifications of plain not taken over", "minio", "cleanup", "--yes", "--accept-missing")
 	aside, err := glob.In(v.dir, "d1/.hangar-2*/credentials.json")
 	if _, missing := os.Stat(v.dir + "/d1/plain/a/xl.meta"); errors.Join(err, missing) != nil || len(aside) != 1 {
 		t.Errorf("the earlier store: %q, %v; MinIO's files: %v", aside, err, missing)
@@ -360,7 +360,7 @@ func (v *minioVolume) importUsers(from string) {
 	v.t.Helper()
 	to := harness.Start(v.t)
 	defer to.Stop()
-	v.hangar(0, "9 imported", "import", from, "--data", to.Dir)
+	v.hangar(0, "9 imported", "import", from, "--data", to.Dir, "--accept-missing") // the server has no key for the default encryption
 	if got := v.rights(to.S3); got != wantRights {
 		v.t.Errorf("imported from %s: got %s, want %s", from, got, wantRights)
 	}

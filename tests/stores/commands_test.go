@@ -187,7 +187,7 @@ type imported struct {
 
 func (s *store) runImport(t *testing.T, on *harness.Server, bucket string, more ...string) imported {
 	t.Helper()
-	out, err := s.try(t, on, s.url, append([]string{"import", s.url, bucket, "--s3", on.S3, "--json"}, more...)...)
+	out, err := s.try(t, on, s.url, append([]string{"import", s.url, bucket, "--s3", on.S3, "--json", "--accept-missing"}, more...)...)
 	var all []imported
 	if json.Unmarshal([]byte(out), &all) != nil || len(all) != 1 || (err != nil) != (all[0].Failed > 0) {
 		t.Fatalf("hangar import %v: %s%v", more, out, err)

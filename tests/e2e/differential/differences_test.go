@@ -72,7 +72,7 @@ var differences = []difference{
 		statusOf(root, call("DELETE", probeBucket+"/x", "uploadId=unknown", ""))},
 	{"Objects", "S3 Select, tiering, batch jobs and the ZIP extension are not implemented ([S3 compatibility](../s3-compatibility.md)).", nil},
 
-	{"Policies", "Bucket policies mean what they mean on AWS. They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written.",
+	{"Policies", "Bucket policies that are set in Hangar, unlike [imported ones](#permissions), mean what they mean on AWS. They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written.",
 		func(s *store) string {
 			s.send(root, call("PUT", "/anna-own", "policy=", publicReads))
 			defer s.send(root, call("DELETE", "/anna-own", "policy=", ""))
@@ -81,9 +81,7 @@ var differences = []difference{
 	{"Policies", "A bucket policy with an unknown element, or with an action that AWS does not have for buckets, is refused. MinIO ignores a misspelled `Condition`.", nil},
 	{"Policies", "A `Deny` always holds, also of an action that MinIO does not check, such as `s3:PutObjectTagging` for an upload with tags, or `s3:ListBucketVersions` beside `s3:ListBucket`.",
 		withPolicy(anna, call("PUT", "/shared/tagged", "", "x", "X-Amz-Tagging", "a=b"), rule("Allow", "s3:*", "*"), rule("Deny", "s3:PutObjectTagging", "*"))},
-	{"Policies", "A resource such as `*-own` matches the bucket `anna-own` itself. In MinIO it needs a star at its end for that.",
-		withPolicy(anna, call("HEAD", "/anna-own", "", ""), rule("Allow", "s3:ListBucket", "*-own"))},
-	{"Policies", "Only statements that name `admin:` actions grant or deny admin commands. `\"Action\": \"*\"` and `NotAction` cover S3 alone.",
+	{"Policies", "Only statements that name `admin:` actions grant admin commands. `\"Action\": \"*\"` and `NotAction` allow S3 alone.",
 		withPolicy(anna, call("GET", adminAPI+"groups", "", ""), statement{Effect: "Allow", NotAction: []string{"s3:PutObject"}, Resource: []string{"arn:aws:s3:::*"}})},
 	{"Policies", "The condition keys `jwt:…` and `ldap:…` never have a value. A policy is refused if that would widen it, as in a `Deny`. `aws:groups` is refused too.",
 		statusOf(root, call("PUT", adminAPI+"add-canned-policy", "name=syntax", policy(rule("Deny", "s3:GetObject", "*").when("StringEquals", "jwt:sub", "x"))))},
