@@ -27,8 +27,8 @@ server: *service
 `
 
 func TestOperatorValuesReachEveryPod(t *testing.T) {
-	for mode, count := range map[string]int{"cluster": 8, "single": 2} {
-		all := pods(objects(t, "mode: "+mode+operatorValues))
+	for mode, count := range map[string]int{"cluster": 9, "single": 2} {
+		all := pods(objects(t, "mode: "+mode+operatorValues+map[string]string{"cluster": "backup: *service"}[mode]))
 		if len(all) != count {
 			t.Errorf("%s has %d workloads, want %d", mode, len(all), count)
 		}
