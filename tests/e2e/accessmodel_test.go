@@ -53,7 +53,7 @@ func (a *accessScenario) policy(t *testing.T, ofBucket bool) json.RawMessage {
 		if !a.exact && a.IntN(3) == 0 {
 			s["Condition"] = json.RawMessage(a.oneOf(`{"IpAddress":{"aws:SourceIp":"127.0.0.0/8"}}`, `{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`,
 				`{"Bool":{"aws:SecureTransport":"false"}}`, `{"StringLike":{"s3:prefix":"pub/*"}}`, `{"StringEquals":{"s3:ExistingObjectTag/shared":"yes"}}`,
-				`{"StringLike":{"aws:username":"*-plain"}}`, `{"DateLessThan":{"aws:CurrentTime":"2001-01-01"}}`).(string))
+				`{"StringLike":{"aws:username":"*-plain"}}`, `{"StringEquals":{"aws:principaltype":"User"}}`, `{"DateLessThan":{"aws:CurrentTime":"2001-01-01"}}`).(string))
 		}
 		if key := (anyJSON{"AWS": a.keys[a.IntN(3)]}); ofBucket && s["Effect"] == "Deny" && a.IntN(4) == 0 {
 			s["NotPrincipal"] = key

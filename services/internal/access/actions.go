@@ -3,6 +3,8 @@ package access
 import (
 	"slices"
 	"strings"
+
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // Action is a policy action that the gateway checks. Tests compare Actions with the gateway's
@@ -58,9 +60,15 @@ func actions(class string, need Need, onObject bool, names string) (all []Action
 const Account = "000000000000"
 
 // PrincipalFact returns the values of a condition key that describes the caller, and false for any
-// other condition key. keyID is empty for anonymous requests.
-func PrincipalFact(keyID, key string) ([]string, bool) {
+// other condition key. keyID is empty for anonymous requests. The flag `derived` is set for service
+// accounts and temporary credentials.
+func PrincipalFact(keyID string, derived bool, key string) ([]string, bool) {
 	switch key {
+	case policy.MinIOFact + "aws:principaltype":
+		if !derived {
+			return nil, true
+		}
+		return []string{"AssumedRole", "Account"}, true // the latter if the parent is the root user
 	case "aws:principaltype":
 		if keyID == "" {
 			return []string{"Anonymous"}, true

@@ -12,8 +12,9 @@ import (
 type Simulation struct {
 	View Directory
 	// Key is the access key whose permissions apply, or nil for anonymous requests.
-	Key   *catalog.Key
-	limit *policy.Document
+	Key            *catalog.Key
+	limit          *policy.Document
+	serviceAccount bool
 }
 
 // Simulate returns the Simulation for an access key or a service account. Errors: those of Key.
@@ -23,24 +24,25 @@ func Simulate(v Directory, keyID string, now time.Time) (Simulation, error) {
 		who = Who{KeyID: k.Parent, Child: Child{k.ID, k.Secret}}
 	}
 	s, err := who.standing(v, now)
-	return Simulation{v, s.key, s.limit}, err
+	return Simulation{v, s.key, s.limit, who.Child.ID != ""}, err
 }
 
-// KeyID returns the id of s.Key, or "" for anonymous requests.
-func (s Simulation) KeyID() string {
+// PrincipalFact is like the function PrincipalFact, for the simulated caller.
+func (s Simulation) PrincipalFact(key string) ([]string, bool) {
 	if s.Key == nil {
-		return ""
+		return PrincipalFact("", false, key)
 	}
-	return s.Key.ID
+	return PrincipalFact(s.Key.ID, s.serviceAccount, key)
 }
 
-// Check returns the rules that allow a request. Errors: those of Bucket.
+// Check returns the rules that allow a request. A request without an existing bucket needs a key.
+// Errors: those of Bucket.
 func (s Simulation) Check(ask Ask) (rules []Rule, err error) {
 	if ask.allowedBy = &rules; ask.Need != Known {
 		_, err = Bucket(s.View, s.Key, s.limit, &ask)
 		return rules, err
 	}
-	r := policy.Request{Action: ask.Action, Principal: s.KeyID(), Facts: ask.Facts}
+	r := policy.Request{Action: ask.Action, Principal: s.Key.ID, Facts: ask.Facts}
 	if ask.Bucket != "" {
 		r.Buckets = []string{ask.Bucket}
 	}

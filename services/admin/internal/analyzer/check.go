@@ -40,7 +40,7 @@ func findAction(name string) (access.Action, error) {
 
 // simulatedRequest provides the condition values of a request.
 type simulatedRequest struct {
-	keyID string
+	caller access.Simulation
 	// values has the given and the assumed values, and evaluated has those that a policy used.
 	values, evaluated map[string][]string
 	// object reads the object's tags and ACL once, and sets readErr if that fails.
@@ -49,7 +49,7 @@ type simulatedRequest struct {
 }
 
 func (r *simulatedRequest) fact(key string) []string {
-	if values, known := access.PrincipalFact(r.keyID, key); known {
+	if values, known := r.caller.PrincipalFact(key); known {
 		return values
 	}
 	values, given := r.values[key]
@@ -88,7 +88,7 @@ func (a *Analyzer) conditionValues(in adminv2.AccessCheck, action access.Action)
 	}
 	for name, given := range in.Conditions {
 		key, known := policy.ConditionKey(name)
-		switch _, ofCaller := access.PrincipalFact("", key); {
+		switch _, ofCaller := access.PrincipalFact("", false, key); {
 		case !known:
 			return nil, fault.New(fault.Invalid, "unknown condition key %.100q: see docs/access.md", name)
 		case ofCaller:
@@ -136,7 +136,7 @@ func (a *Analyzer) Check(ctx context.Context, rows metaapi.Rows, in adminv2.Acce
 	if read, ok := strings.CutSuffix(action.Name, "Attributes"); ok {
 		ask.Also = []access.Act{{Need: ask.Need, Action: read, Key: ask.Key, Facts: r.fact}}
 	}
-	r.keyID, r.object = s.KeyID(), sync.OnceValue(func() (attributes record.Attributes) {
+	r.caller, r.object = s, sync.OnceValue(func() (attributes record.Attributes) {
 		if ask.Key != "" && strings.HasPrefix(action.Name, "s3:") {
 			attributes, r.readErr = readAttributes(ctx, rows, versions.Location{Bucket: b.ID, Key: ask.Key}, r.values["s3:versionid"])
 		}

@@ -58,7 +58,7 @@ func (a *Analyzer) grants(s access.Simulation, b *catalog.Bucket) (all []adminv2
 // unknownFacts returns condition values of which only the caller's identity is known.
 func unknownFacts(s access.Simulation, action string) func(string) []string {
 	return func(key string) []string {
-		if values, known := access.PrincipalFact(s.KeyID(), key); known {
+		if values, known := s.PrincipalFact(key); known {
 			return values
 		}
 		if action == "s3:PutObjectLegalHold" && key == "s3:object-lock-legal-hold" {

@@ -195,7 +195,8 @@ func (a *API) authorize(ctx context.Context, ask commandRequest) (*catalog.Key, 
 	// could outlive the first.
 	borrowed := scope == adminapi.OwnScope && who.Child.ID != ""
 	if ask.id.Presigned || ask.id.Token != "" || admission.Limited() || scope == adminapi.NoScope || borrowed {
-		return k, nil, adminapi.NoScope, fault.New(fault.Denied, "%s", accessDenied.Message)
+		reason := "the policies of " + k.ID + " lack the command's admin: action, or the request uses temporary, presigned or restricted credentials"
+		return k, nil, adminapi.NoScope, access.WithReason(fault.New(fault.Denied, "%s", accessDenied.Message), reason)
 	}
 	admission.Settle()
 	return k, admission, scope, nil

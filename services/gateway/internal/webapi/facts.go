@@ -116,10 +116,6 @@ func (f *Facts) Of(key string) []string {
 			first, _, _ := strings.Cut(claimed[0], ",")
 			return []string{strings.TrimSpace(first)}
 		}
-	case policy.MinIOFact + "aws:principaltype":
-		if f.derived {
-			return []string{"AssumedRole", "Account"} // the latter if the parent is the root user
-		}
 	case "aws:useragent":
 		return f.header("user-agent")
 	case "aws:referer":
@@ -135,7 +131,7 @@ func (f *Facts) Of(key string) []string {
 	case "s3:signatureversion", "s3:signatureage", "s3:authtype":
 		return f.signature(key)
 	}
-	values, _ := access.PrincipalFact(f.keyID, key)
+	values, _ := access.PrincipalFact(f.keyID, f.derived, key)
 	return values
 }
 
