@@ -20,6 +20,7 @@ func (p pair) testLeniency(t *testing.T) {
 		lowerCase      = `{"version":"2012-10-17","ID":"x","statement":[{"sid":null,"effect":"Allow",%s"action":"s3:GetObject","resource":"arn:aws:s3:::lenient/*"}]}`
 	)
 	p.prepare(t, call("PUT", bucket, "", ""), call("PUT", object, "", "content"))
+	read := call("GET", object, "", "", "Connection", "close") // MinIO drops the connection after it refuses this request
 	for _, r := range []request{
 		call("GET", object, `response-content-disposition=attachment%3B filename="отчёт.txt"`, ""),
 		call("GET", object, "versionId=&partNumber=", ""),
@@ -42,7 +43,7 @@ func (p pair) testLeniency(t *testing.T) {
 			if a.code/100 != 2 {
 				return noAnswer + a.body
 			}
-			return fmt.Sprint(a.code, a.header["Content-Disposition"], ", anonymous read: ", s.send(user{}, call("GET", object, "", "")).code)
+			return fmt.Sprint(a.code, a.header["Content-Disposition"], ", anonymous read: ", s.send(user{}, read).code)
 		})
 	}
 	p.same(t, "a wrong checksum", func(s *store) string {
