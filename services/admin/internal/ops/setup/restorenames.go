@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -27,7 +28,7 @@ func (o *Ops) reclaimNames(ctx context.Context, in adminapi.ControlRecords) (rep
 		}
 		v, free := o.View(), false
 		switch holder := v.Alias(name); {
-		case v.Bucket(want.Bucket) == nil, in.Cluster == v.Cluster.ID && len(v.GlobalAliases(want.Bucket)) > 0:
+		case v.Bucket(want.Bucket) == nil, cmp.Or(in.Cluster, v.Cluster.ID) == v.Cluster.ID && len(v.GlobalAliases(want.Bucket)) > 0:
 		case holder == nil:
 			free, err = o.Store.WasBucket(ctx, name)
 		case holder.ID != want.Bucket:

@@ -48,6 +48,8 @@ type lease struct {
 	serial  int       // guarded by mu
 	current string    // the lock file, or empty if none could be written; guarded by mu
 	renewed time.Time // guarded by mu
+	// leftover means that a lock file may remain after a failed request. Guarded by mu.
+	leftover bool
 }
 
 func alivePath(id string) string { return filepath.Join(os.TempDir(), "hangar-backup-"+id) }
@@ -88,6 +90,7 @@ func (l *lease) hold(ctx context.Context) error {
 	// A full repository must still be pruned. Until a lock file fits, each change checks for others.
 	unwritten := l.repository.Write(ctx, next, nil)
 	if unwritten != nil && !isFull(unwritten) {
+		l.leftover = true
 		return unwritten
 	}
 	if err := l.checkOthers(ctx, next); err != nil || unwritten != nil {
@@ -123,22 +126,24 @@ func (l *lease) checkOthers(ctx context.Context, next string) error {
 	return nil
 }
 
-// remove reports whether a lock file is gone. A file that stays, as with an access key that may not
+// remove deletes a lock file. A file that stays, as with an access key that may not
 // delete, becomes stale.
-func (l *lease) remove(ctx context.Context, name string) bool {
+func (l *lease) remove(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	return name == "" || l.repository.Remove(ctx, name) == nil
+	if name != "" && l.repository.Remove(ctx, name) != nil {
+		l.leftover = true
+	}
 }
 
 // release ends the lease. No other method may be running.
 func (l *lease) release(ctx context.Context) {
-	removed := l.remove(ctx, l.current)
+	l.remove(ctx, l.current)
 	if l.alive == nil {
 		return
 	}
 	// The local file stays as long as a lock file may be left, and proves that it is stale.
-	if l.alive.Close(); removed && l.current != "" {
+	if l.alive.Close(); !l.leftover {
 		_ = os.Remove(l.alive.Name()) // an empty temporary file
 	}
 }

@@ -16,19 +16,20 @@ func failed(reason string) ledger.Outcome {
 
 // The outcomes of a backup.
 var (
-	rowSaved     = done("backed up")
-	rowLost      = failed("not copied, since the store has lost parts of them")
-	tooNew       = failed("left out, since the older release cannot read them")
-	midRestore   = failed("unfinished restore, so the backup may lack data, and nothing was pruned")
-	notRecorded  = skipped("result not recorded")
-	fileVerified = done("of the files verified")
-	fileDamaged  = skipped("of the files damaged; a backup replaces them if the store still has their data")
-	backupBroken = failed("of the backups cannot be restored whole")
-	backupUnread = skipped("of the backups cannot be read")
-	backupPruned = done("of the backups deleted")
-	fileFreed    = done("of the files deleted")
-	upkeepFailed = failed("error after the backup was written")
-	notPruned    = failed("not pruned")
+	rowSaved      = done("backed up")
+	rowLost       = failed("not copied, since the store has lost parts of them")
+	tooNew        = failed("left out, since the older release cannot read them")
+	midRestore    = failed("unfinished restore, so the backup may lack data, and nothing was pruned")
+	notRecorded   = skipped("result not recorded")
+	fileVerified  = done("of the files verified")
+	fileDamaged   = skipped("of the files damaged; a backup replaces them if the store still has their data")
+	fileRedundant = failed("of the files damaged without loss of data; the next backup replaces them")
+	backupBroken  = failed("of the backups cannot be restored whole")
+	backupUnread  = skipped("of the backups cannot be read")
+	backupPruned  = done("of the backups deleted")
+	fileFreed     = done("of the files deleted")
+	upkeepFailed  = failed("error after the backup was written")
+	notPruned     = failed("not pruned")
 )
 
 // The outcomes of a restore.

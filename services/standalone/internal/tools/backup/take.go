@@ -248,7 +248,7 @@ func (t *backupRun) take(ctx context.Context, b *Backup) error {
 	}
 	t.log.Add(t.attempt.Report()...)
 	for _, r := range b.Restoring {
-		t.log.Record(midRestore, ledger.Item{Name: "finish it with " + restoreCommand(r), Detail: "or accept the store as it is by adding --abandon"})
+		t.log.Record(midRestore, ledger.Item{Name: "finish it, or add --abandon to accept the store as it is", Detail: restoreCommand(r)})
 	}
 	return nil
 }

@@ -43,6 +43,12 @@ func Verify(ctx context.Context, p Repository, share Share, onProgress func(Prog
 		if err := s.checkBackups(ctx); err != nil {
 			return err
 		}
+		if s.format == 0 {
+			s.log.Record(fileRedundant, ledger.Item{Name: infoFile})
+		}
+		if slices.ContainsFunc(s.backups, func(x *index) bool { return x.spare }) {
+			s.log.Record(fileRedundant, ledger.Item{Name: s.checkpoint.File})
+		}
 		if err := s.saveDamage(ctx); err != nil {
 			s.log.Record(notRecorded, failure("to repair the damage, run a backup with --verify", err))
 		}
@@ -116,7 +122,8 @@ func (s *session) checkBackups(ctx context.Context) error {
 		return err
 	}
 	damage := s.files.damage()
-	for _, x := range s.backups {
+	superseded := map[int]bool{} // the lineages that have a newer, whole backup
+	for _, x := range slices.Backward(s.backups) {
 		why := x.err
 		for i := 0; i < len(x.rows) && why == nil; i++ {
 			if name, ok := lacks.Load(rowsFile(x.rows[i].Value())); ok {
@@ -124,8 +131,13 @@ func (s *session) checkBackups(ctx context.Context) error {
 				s.files.drop(name.(string), why) // so that the next partial verification checks the backups again
 			}
 		}
-		if why != nil {
-			s.log.Record(backupBroken, failure(x.String(), fmt.Errorf("%w; if you can do without this backup, delete it with --forget %d", why, x.Number)))
+		switch {
+		case why == nil:
+			superseded[x.Lineage] = superseded[x.Lineage] || x.regular() && len(x.Unreadable) == 0
+		case superseded[x.Lineage]:
+			s.log.Record(backupBroken, failure(x.String(), fmt.Errorf("%w; a newer backup is whole, and --forget %d deletes this one", why, x.Number)))
+		default:
+			s.log.Record(backupBroken, failure(x.String(), fmt.Errorf("%w; keep this backup, and make a new one if the store still exists", why)))
 		}
 	}
 	return nil
