@@ -102,8 +102,8 @@ func (h history) differenceByID(have history, expiresNoncurrent bool, now time.T
 // target orders versions by time, so a newer write to the target stays current. If the ids cannot
 // be kept, objectByID does nothing and returns false.
 func (m *migration) objectByID(ctx context.Context, old, have history) bool {
-	expired := m.expired(old, have)
-	d, ok := old.differenceByID(have, len(expired) > 0, time.Now())
+	expired, now := m.expired(old, have), time.Now()
+	d, ok := old.differenceByID(have, len(expired) > 0, now)
 	if ok && len(d.extra) > 0 { // replication may have copied the extra versions since the source was listed
 		source, target, err := m.rereadHistories(ctx, old.key)
 		if err != nil {
@@ -114,16 +114,17 @@ func (m *migration) objectByID(ctx context.Context, old, have history) bool {
 			return true
 		}
 		old, expired = source, m.expired(source, target)
-		d, ok = old.differenceByID(target, len(expired) > 0, time.Now())
+		d, ok = old.differenceByID(target, len(expired) > 0, now)
 	}
 	if !ok {
 		return false
 	}
 	m.count(old)
 	complete, missing := true, d.missing
-	for _, v := range old.versions {
+	all, _ := old.ordered(now) // differenceByID has checked that the versions can be ordered
+	for _, v := range all {
 		if len(missing) == 0 || missing[0].ID != v.ID {
-			m.report(old.key, v, cmp.Or(expired[v.ID], ResultSame), "")
+			m.reportPresent(ctx, old.key, v, have, cmp.Or(expired[v.ID], ResultSame))
 			continue
 		}
 		done, _ := m.copyVersion(ctx, old.key, missing[0], nil)

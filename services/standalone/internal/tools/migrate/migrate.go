@@ -34,7 +34,7 @@ type Options struct {
 	// KeepIDs preserves version ids if the target supports that. Set KeepIDs only if the target is a
 	// Hangar server.
 	KeepIDs bool
-	// Overwrite replaces objects and settings that differ in the target.
+	// Overwrite replaces objects and settings that differ in the target, and objects that it cannot read.
 	Overwrite bool
 	// Delete deletes objects and versions that exist only in the target.
 	Delete bool
@@ -240,7 +240,7 @@ func (m *migration) object(ctx context.Context, old, have history, unsure bool) 
 	}
 	expired := m.expired(old, have)
 	for _, v := range old.versions[:len(old.versions)-len(d.missing)] {
-		m.report(old.key, v, cmp.Or(expired[v.ID], ResultSame), "")
+		m.reportPresent(ctx, old.key, v, have, cmp.Or(expired[v.ID], ResultSame))
 	}
 	switch prune := m.versioned && m.o.Delete; {
 	case !d.changed || prune:

@@ -81,7 +81,7 @@ docs/operations/minio-disks.md.`,
 	cmd.Flags().StringVar(&m.s3, "s3", "", "URL of Hangar's S3 endpoint (default from --data, else http://127.0.0.1:3900)")
 	cmd.Flags().BoolVar(&m.back, "back", false, "copy from Hangar to the other store")
 	cmd.Flags().StringVar(&m.report, "report", "", "write the result for each object to this CSV file")
-	cmd.Flags().BoolVar(&m.overwrite, "overwrite", false, "overwrite objects and settings that were changed in the target")
+	cmd.Flags().BoolVar(&m.overwrite, "overwrite", false, "overwrite objects and settings that were changed in the target; also reads all earlier copies, and replaces unreadable ones")
 	cmd.Flags().BoolVar(&m.remove, "delete", false, "delete objects that the source lacks, even new ones, and such versions permanently: check --report first")
 	cmd.Flags().BoolVar(&m.partial, "partial", false, "skip noncurrent versions, tags, locks and settings that the key may not read; the report lists them")
 	cmd.Flags().BoolVar(&m.users, "users", false, "import MinIO's users, groups, policies and service accounts (default: if no bucket is named)")

@@ -1,0 +1,35 @@
+package e2e
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+func TestImportOverwriteRepairsCorruptCopies(t *testing.T) {
+	t.Parallel()
+	from, to, ctx := sharedServer(t), harness.Start(t), harness.Context(t)
+	source, plain, versioned := harness.SDK(from.S3), newBucket(t, from), newBucket(t, from)
+	_, err := source.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &versioned,
+		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
+	must(t, err)
+	bodies := map[string][]byte{plain: content(1, 2<<20), versioned: content(2, 2<<20)}
+	for bucket, corrupt := range bodies {
+		for key, body := range map[string][]byte{"corrupt": corrupt, "intact": content(3, 100_000)} {
+			_, err := source.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(body)})
+			must(t, err)
+		}
+		moveIn(t, to, bucket)
+	}
+	corruptAndScrub(t, to, bodies[plain][1<<20:], bodies[versioned][1<<20:])
+	for bucket := range bodies {
+		if got := moveIn(t, to, bucket, "--overwrite"); got != (moved{Objects: 2, Copied: 1, AlreadyThere: 1}) {
+			t.Errorf("%s: %+v", bucket, got)
+		}
+	}
+	wantLost(t, to)
+}
