@@ -214,7 +214,7 @@ func TestPausedDownloadsOverHTTP(t *testing.T) {
 	certificates := httptest.NewTLSServer(nil)
 	certificates.Close()
 	for _, conf := range []*tls.Config{nil, certificates.TLS} {
-		p, data := spoolingPipeline(t.TempDir(), 2), randomBytes(12*mediaBlock+100)
+		p, data := spoolingPipeline(t.TempDir(), 2), randomBytes(32*mediaBlock+100) // more than the socket buffers hold
 		src, err := p.upload(t.Context(), bytes.NewReader(data))
 		ln, listenErr := net.Listen("tcp", "127.0.0.1:0")
 		if err := errors.Join(err, listenErr); err != nil {

@@ -33,7 +33,10 @@ type conn struct {
 
 // startSending routes writes through the sender, which manages the write deadline, until the next
 // call of SetWriteDeadline. fasthttp makes that call before each response.
-func (c *conn) startSending(stall time.Duration) *sender {
+func (c *conn) startSending(stall time.Duration, busy bool) *sender {
+	if !busy {
+		c.sender.credit = maxCredit
+	}
 	c.sender.socket, c.sender.stall = c.Conn, stall
 	c.sending.Store(true)
 	return &c.sender

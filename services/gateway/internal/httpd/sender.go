@@ -22,6 +22,10 @@ const (
 	drainBytes = 16 << 10
 	// minUnsent and maxUnsent bound the unsent data that the kernel may queue for a connection.
 	minUnsent, maxUnsent = 32 << 10, 4 << 20
+	creditPerUnsent      = 8
+	maxCredit            = creditPerUnsent * maxUnsent
+	// busyRequests is the number of active requests above which a client must first prove fast.
+	busyRequests = 32
 )
 
 // sender writes a large response to a socket. It works below TLS, where a write can be resumed
@@ -44,7 +48,7 @@ type sender struct {
 func (s *sender) begin(overflow func() *spool.File) {
 	s.overflow, s.wakeAt, s.began = overflow, time.Time{}, time.Now()
 	// Linux would otherwise queue up to 4 MiB for each paused client.
-	if limit := max(minUnsent, s.credit/8); limit != s.unsentLimit {
+	if limit := max(minUnsent, s.credit/creditPerUnsent); limit != s.unsentLimit {
 		s.unsentLimit = limit
 		limitUnsent(s.socket, limit)
 	}
@@ -56,7 +60,7 @@ func (s *sender) end(n int) {
 	if s.backlog != nil || time.Since(s.began) > spoolPoll {
 		s.credit /= 2
 	} else {
-		s.credit = min(s.credit+n, 8*maxUnsent)
+		s.credit = min(s.credit+n, maxCredit)
 	}
 }
 

@@ -23,6 +23,7 @@ type stream struct {
 	left     int64
 	sent     int64
 	deadline deadline
+	busy     bool // see busyRequests
 	copies   *sync.Pool
 	err      error
 	done     func(sent int64, err error)
@@ -51,7 +52,7 @@ func (s *stream) WriteTo(w io.Writer) (int64, error) {
 	body := &limited{s: s, w: w}
 	out := io.Writer(body)
 	if c, ok := connlimit.Find[*conn](s.deadline.conn); ok && s.left > writeBytes {
-		out = spoolingWriter{body, c.startSending(s.deadline.stall)}
+		out = spoolingWriter{body, c.startSending(s.deadline.stall, s.busy)}
 		s.deadline.conn = nil // the sender sets the deadlines
 	}
 	if from, ok := s.src.(io.WriterTo); ok {
