@@ -208,7 +208,10 @@ func compareTarget(c *command.CLI, cmd *cobra.Command, args []string, resolve ca
 		return err
 	}
 	r := comparisonLedger(&s)
-	return cmp.Or(c.Print(cmd, s, func(p *terminal.Page) { printCompared(p, &s, r) }), r.Err())
+	if err := c.Print(cmd, s, func(p *terminal.Page) { printCompared(p, &s, r) }); err != nil || r.Err() == nil {
+		return err
+	}
+	return fmt.Errorf("%s could not be copied", terminal.Plural(r.Count(ledger.Failed), "change"))
 }
 
 // The outcomes of a comparison.
@@ -216,7 +219,7 @@ var (
 	changeSent    = ledger.Outcome{Status: ledger.Done, Reason: "sent"}
 	changeFetched = ledger.Outcome{Status: ledger.Done, Reason: "fetched"}
 	onlyAtTarget  = ledger.Outcome{Status: ledger.Skipped, Reason: "only at the target"}
-	changeFailed  = ledger.Outcome{Status: ledger.Failed, Reason: "changes could not be copied"}
+	changeFailed  = ledger.Outcome{Status: ledger.Failed, Reason: "not copied"}
 )
 
 // comparisonLedger converts the gateway's record of a comparison, from which the status also derives.
@@ -247,7 +250,7 @@ func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name str
 		case s.State == adminv2.ReplicationPaused:
 			return s, errors.New("the bandwidth limit is 0 at this hour. The comparison continues automatically later")
 		}
-		if err := progress.Show(comparingText(&s)); err != nil {
+		if err := progress.Show(comparingText(&s) + "\n"); err != nil {
 			return s, err
 		}
 		if err := poll.Sleep(cmd.Context()); err != nil {
