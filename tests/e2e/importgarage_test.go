@@ -100,6 +100,9 @@ func garageView(t *testing.T, at *garageNode, keys ...garageRecord) (view string
 			if head, err := k.s3(at.s3).HeadObject(ctx, &s3.HeadObjectInput{Bucket: &append(append(b.GlobalAliases, b.LocalAliases...), b.ID)[0], Key: aws.String("file")}); err == nil {
 				line += *head.ETag
 			}
+			if at, err := k.s3(at.s3).GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: &b.ID}); err == nil {
+				line += string(at.LocationConstraint)
+			}
 			if cors, err := k.s3(at.s3).GetBucketCors(ctx, &s3.GetBucketCorsInput{Bucket: &b.ID}); err == nil && b.Permissions.Owner {
 				line += fmt.Sprint(cors.CORSRules[0].AllowedOrigins)
 			}

@@ -2,6 +2,7 @@ package diskstore
 
 import (
 	"encoding/xml"
+	"fmt"
 	"net/http"
 )
 
@@ -47,10 +48,12 @@ func (s *Store) bucket(w http.ResponseWriter, r *http.Request, bucket string) er
 
 // setting returns the document that MinIO would return for a bucket setting. If the bucket's
 // settings are unreadable, versioning and Object Lock are reported as enabled, so that all versions
-// and locks are copied.
+// and locks are copied. That needs s.Partial, because the target cannot turn them off again.
 func (s *Store) setting(bucket string, asked func(string) bool) ([]byte, error) {
 	b, err := s.Bucket(bucket)
 	switch {
+	case err != nil && !s.Partial:
+		return nil, fmt.Errorf("%w; a partial copy gives the bucket versioning and Object Lock", err)
 	case asked("versioning") && err != nil:
 		return []byte("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"), nil //nolint:nilerr // the other settings tell it
 	case asked("object-lock") && err != nil:

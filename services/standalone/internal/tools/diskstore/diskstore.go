@@ -24,6 +24,9 @@ const endpoint = "http://drives.invalid"
 // Store serves S3 requests from MinIO's drives.
 type Store struct {
 	*miniodisks.Disks
+	// Partial serves the objects of a bucket with unreadable settings: see setting. It must be set
+	// before the first request.
+	Partial  bool
 	buckets  []string
 	server   http.Server
 	listener pipeListener

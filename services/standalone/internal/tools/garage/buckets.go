@@ -129,6 +129,9 @@ const ignoredACLs = "ignored ACLs"
 
 func bucketParts(b *adminv2.BucketInfo) parts {
 	p := parts{}
+	if b.Settings.Location != "" {
+		p["setting location"] = strconv.Quote(string(b.Settings.Location))
+	}
 	p.flag(ignoredACLs, b.Settings.Ownership.HasACLs())
 	for _, a := range aliases(b) {
 		p.flag(strings.TrimSuffix("alias "+a.Alias+" for "+a.AccessKeyID, " for "), true)
@@ -140,7 +143,7 @@ func bucketParts(b *adminv2.BucketInfo) parts {
 	}
 	for name, limit := range map[string]*int64{"maxBytes": b.Quotas.MaxSize, "maxObjects": b.Quotas.MaxObjects} {
 		if limit != nil {
-			p["quota "+name] = strconv.FormatInt(*limit, 10)
+			p["setting "+name] = strconv.FormatInt(*limit, 10)
 		}
 	}
 	return p
@@ -156,6 +159,9 @@ func (g *Import) Finish(ctx context.Context, source *adminv2.BucketInfo, b *migr
 		if err := g.copyItems(ctx, source, b); err != nil {
 			result.Record(migrate.SettingUnread, "K2V items", err.Error())
 		}
+	}
+	if source.ID != "" && g.From.Region != g.To.Region {
+		source.Settings.Location = setting.Location(g.From.Region)
 	}
 	want := bucketParts(source)
 	want.flag(ignoredACLs, true)
@@ -180,7 +186,7 @@ func (g *Import) setPart(ctx context.Context, b *migrate.NotedBucket, part, valu
 	case "permission":
 		change := adminv2.PermissionChange{BucketID: id, AccessKeyID: key, Permissions: &adminv2.BucketPermChange{Read: name == "read", Write: name == "write", Owner: name == "owner"}}
 		return g.Hangar.Post(ctx, map[bool]string{true: "AllowBucketKey", false: "DenyBucketKey"}[add], "", change, nil)
-	case "quota":
+	case "setting":
 		return g.Hangar.Post(ctx, "UpdateBucket", id, adminv2.BucketUpdate{Settings: adminv2.SettingsUpdate{name: json.RawMessage(cmp.Or(value, "null"))}}, nil)
 	}
 	if b.Settings.PublicAccessBlock != nil {

@@ -48,7 +48,8 @@ type versionCopy struct {
 // copy makes one attempt to copy the version. The result bySize is true if the copy could be
 // verified only by its size.
 func (c *versionCopy) copy(ctx context.Context) (bySize bool, err error) {
-	if !c.inventedETags.Load() || !c.mayBeInvented(c.ETag) {
+	const many = 10 // from then on, a first attempt with the ETag is probably wasted
+	if c.inventedETags.Load() < many || c.Marker {
 		bySize, err = c.transfer(ctx)
 		if mismatch := errors.Is(err, remote.ErrCorrupted) || remote.WrongDigest(err); !mismatch || !c.from.IsMinIO() {
 			return bySize, err
@@ -65,16 +66,14 @@ func (c *versionCopy) copy(ctx context.Context) (bySize bool, err error) {
 		return false, err
 	}
 	c.sum = remote.Checksum{Algorithm: "CRC32", Value: crc.Sum(nil)}
-	if bySize, err = c.transfer(ctx); err == nil && strings.HasSuffix(c.ETag, "-1") {
-		c.inventedETags.Store(true)
+	if bySize, err = c.transfer(ctx); err == nil && c.inventedETags.Add(1) == 1 {
+		err = c.o.Notes.Set(ctx, inventedNote, "yes") // no other goroutine uses the notes during the copy of objects
 	}
 	return bySize, err
 }
 
-// mayBeInvented reports whether an ETag has the form that MinIO makes up with --no-compat.
-func (m *migration) mayBeInvented(etag string) bool {
-	return m.from.IsMinIO() && strings.Contains(etag, "-")
-}
+// inventedNote tells later runs that the ETags of originals and copies may differ.
+const inventedNote = "invented ETags"
 
 // transfer reads the version from the source, and writes it to the target.
 func (c *versionCopy) transfer(ctx context.Context) (bySize bool, err error) {

@@ -111,6 +111,11 @@ func (m *migration) convertPolicy(text []byte) []byte {
 	if how := d.StricterThanMinIO(); how != "" {
 		m.recordSetting(SettingDiffers, "policy", how)
 	}
+	for _, action := range []string{"DeleteBucket", "PutBucketPolicy", "PutBucketTagging", "PutBucketNotification", "PutLifecycleConfiguration", "PutEncryptionConfiguration"} {
+		if d.Judge(&policy.Request{Action: "s3:" + action, Facts: policy.AllJudged("")}) == policy.Allowed {
+			m.recordSetting(SettingDiffers, "anonymous access", "unlike in MinIO, anonymous clients cannot configure or delete the bucket")
+		}
+	}
 	return []byte(d.String())
 }
 

@@ -30,7 +30,7 @@ func (m *migration) takesIDs(ctx context.Context) (bool, error) {
 	var none record.VersionName
 	_, _ = rand.Read(none.UUID[:]) // never fails on the platforms Go supports
 	err := m.to.RemoveReplica(ctx, none.String(), &remote.Replica{ID: none.String(), Order: 1, Imported: true})
-	if err != nil && transient(err) {
+	if err != nil && !isRefusal(err) {
 		return false, err
 	}
 	return err == nil, nil

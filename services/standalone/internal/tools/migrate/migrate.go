@@ -72,7 +72,7 @@ type migration struct {
 	cancel                             context.CancelCauseFunc
 	progress                           rate.Sometimes // limits the calls of o.Progress
 	opaqueETag                         atomic.Bool    // the source has ETags that only look like an MD5
-	inventedETags                      atomic.Bool    // the source is a MinIO that ran with --no-compat
+	inventedETags                      atomic.Int64   // counts the objects for which MinIO has made an ETag up
 	ledger                             ledger.Ledger
 	recorded                           sync.Map // the settings in the ledger
 
@@ -119,6 +119,7 @@ func run(parent context.Context, from, to Store, name string, o Options, step fu
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	m := &migration{o: o, slots: make(chan struct{}, o.Parallel), cancel: cancel, done: Copied{Bucket: name}}
+	m.opaqueETag.Store(o.Notes.Get(inventedNote) != "")
 	m.progress.Interval = time.Second / 10
 	var err error
 	if m.from, err = from.Open(cmp.Or(o.SourceName, name)); err != nil {
@@ -347,8 +348,8 @@ func (m *migration) prune(ctx context.Context, key string) {
 // whether the source's ETag is opaque (not an MD5 of the content). After finding one opaque ETag,
 // the migration treats all ETags of the source as opaque.
 func (m *migration) compare(ctx context.Context, old, have history) difference {
-	for i, v := range old.versions {
-		old.versions[i].opaqueETag = m.opaqueETag.Load() || m.mayBeInvented(v.ETag)
+	for i := range old.versions {
+		old.versions[i].opaqueETag = m.opaqueETag.Load()
 	}
 	d := old.diff(have, len(m.expired(old, have)) > 0, m.skew)
 	if !d.changed || m.opaqueETag.Load() {

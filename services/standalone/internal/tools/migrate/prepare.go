@@ -98,7 +98,7 @@ func (m *migration) prepareVersioning(ctx context.Context) (err error) {
 	if m.targetVersioning, err = versioning(ctx, m.to.Settings()); err == nil && m.targetVersioning != "" {
 		_, err = m.to.Pages(remote.Query{Versions: true, FirstPage: 1}).Next(ctx)
 	}
-	if remote.Status(err) == http.StatusForbidden || remote.Unsupported(err) {
+	if remote.Status(err) == http.StatusForbidden && isRefusal(err) || remote.Unsupported(err) {
 		m.versioned = false
 		m.recordSetting(SettingMissing, hiddenVersions, "the target does not show its versions ("+remote.Text(err)+"), so only current objects are copied")
 		return nil
@@ -113,7 +113,7 @@ func (m *migration) prepareVersioning(ctx context.Context) (err error) {
 		return err
 	}
 	err = m.setVersioning(ctx, types.BucketVersioningStatusEnabled)
-	if err != nil && transient(err) {
+	if err != nil && !isRefusal(err) {
 		return errors.New("cannot enable versioning in the target: " + remote.Text(err))
 	}
 	if err != nil {

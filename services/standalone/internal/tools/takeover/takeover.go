@@ -249,6 +249,7 @@ func (v *Volume) open() (*diskstore.Store, error) {
 		return nil, errors.Join(fmt.Errorf("drives of MinIO are missing (%s): mount and name all of them, or set %s=%s to serve the rest",
 			strings.Join(drives.Lost, "; "), Variable, optionPartial), drives.Close())
 	}
+	drives.Partial = v.allows(optionPartial)
 	return drives, nil
 }
 

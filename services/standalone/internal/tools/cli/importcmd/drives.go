@@ -33,6 +33,7 @@ func (m *importer) openDrives(folders []string) (s migrate.Store, err error) {
 		return s, errors.Join(errors.New("some objects cannot even be listed:\n  "+strings.Join(lost, "\n  ")+
 			"\nName more drives, or copy what is left by --partial"), m.drives.Close())
 	}
+	m.drives.Partial = m.partial
 	return m.drives.Source(), nil
 }
 
