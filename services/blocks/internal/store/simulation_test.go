@@ -312,6 +312,9 @@ func (s *simulation) commit() error {
 	if failed == nil && len(missing) == 0 {
 		s.acknowledge(o)
 	}
+	if errors.Is(failed, syscall.EIO) || errors.Is(failed, syscall.ENOSPC) {
+		return err // the failed sync of an earlier operation also loses the blocks staged in that file
+	}
 	return errors.Join(err, failed)
 }
 
