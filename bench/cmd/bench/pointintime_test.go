@@ -40,7 +40,6 @@ func BenchmarkPointInTime(b *testing.B) {
 				return err
 			}
 			measure := func(name string, f func() error) {
-				check(load.ResetPeak(s.pids()...))
 				before, err := load.CPU(s.pids()...)
 				check(err)
 				began := time.Now()
@@ -49,9 +48,9 @@ func BenchmarkPointInTime(b *testing.B) {
 				after, err := load.CPU(s.pids()...)
 				check(err)
 				b.ReportMetric(float64((after-before).Microseconds())/float64(c.objects), name+"-cpu-µs")
-				peak, err := load.PeakMemory(s.pids()...)
+				private, err := load.PrivateMemory(s.pids()[0]) // without the mapped tables, which grow with the store
 				check(err)
-				b.ReportMetric(float64(peak>>20), name+"-peak-MiB")
+				b.ReportMetric(float64(private>>20), name+"-private-MiB")
 			}
 			stored := func() (bytes float64) {
 				check(filepath.Walk(s.dataDir(), func(_ string, info fs.FileInfo, err error) error {

@@ -107,7 +107,7 @@ func (p pointInTime) planRewind(state versions.State) ledger.Outcome {
 }
 
 // sameObject reports whether two versions have the same content, tags and ACL. Re-encryption keeps
-// the last 8 bytes of a content id.
+// the last 8 bytes of a content id: see record.NextContentID.
 func sameObject(a, b *record.ObjectHead) bool {
 	return bytes.Equal(a.Version[8:], b.Version[8:]) && a.Tags == b.Tags && a.Readers == b.Readers
 }
