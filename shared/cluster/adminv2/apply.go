@@ -81,7 +81,7 @@ type PermissionBatch struct {
 
 // Fits reports whether the batch is small enough for its audit entry to name every key.
 func (b PermissionBatch) Fits() bool {
-	const maxBytes = 1024
+	const maxBytes = 16 << 10
 	text, err := json.Marshal(b.MoreAccessKeyIDs)
 	return err == nil && len(text) <= maxBytes
 }

@@ -26,8 +26,8 @@ func TestPermissionsChangeInBatches(t *testing.T) {
 	requests := &permissionRequests{RoundTripper: s.api.HTTP.Transport}
 	s.api.HTTP.Transport = requests
 	keys, permissions, id := "keys:\n", "buckets:\n shared:\n  permissions:\n", ""
-	for i := range 20 { // eleven such ids fit into a batch
-		id = fmt.Sprintf("user%090d", i)
+	for i := range 130 { // 126 such ids fit into a batch
+		id = fmt.Sprintf("user%0124d", i)
 		keys += " " + id + ": {secret: {env: SECRET_APP}}\n"
 		permissions += "   " + id + ": [read]\n"
 	}
