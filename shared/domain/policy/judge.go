@@ -114,6 +114,9 @@ func (d *Document) Explain(r *Request, allowing *[]Statement) (Verdict, Statemen
 	for i := range d.statements {
 		s := &d.statements[i]
 		named := s.actions.has(at) || (s.minio || s.anonymous) && s.actions.has(other)
+		if (s.minio || s.anonymous) && !s.deny && r.MinIOAction == "s3:ListenBucketNotification" {
+			named = s.actions.has(other) // in MinIO, permission to list is not enough
+		}
 		if verdict == Allowed && !s.deny && allowing == nil || !named || !s.applies(r, resources) {
 			continue
 		}

@@ -30,3 +30,11 @@ func TestImportedBucketPolicyKeepsMinIOsMeaning(t *testing.T) {
 		t.Error("a Deny with an unknown condition key was dropped")
 	}
 }
+
+func TestLostAdminRightsOfMinIOAreNamed(t *testing.T) {
+	for actions, named := range map[string]bool{`"Action":"*"`: true, `"NotAction":"s3:PutObject"`: true, `"Action":"s3:*"`: false} {
+		if got := mustMinIO(t, `{"Effect":"Allow","Resource":"*",`+actions+`}`).StricterThanMinIO(); (got != "") != named {
+			t.Errorf("%s: %q", actions, got)
+		}
+	}
+}

@@ -113,22 +113,26 @@ func (t *template) hasWildcard() bool {
 	return wild(t.fixed) || slices.ContainsFunc(t.parts, func(p part) bool { return wild(p.pattern) })
 }
 
-// StricterThanMinIO describes the conditions by which the policy may deny a request that MinIO
+// StricterThanMinIO describes the parts by which the policy may deny a request that MinIO
 // allows. The result is empty if there are none.
 func (d *Document) StricterThanMinIO() string {
-	var keys []string
+	var parts []string
 	for _, s := range d.statements {
+		// Only "*" and NotAction reach beyond S3. In MinIO they also grant admin commands.
+		if s.minio && !s.deny && s.actions.has(actionIndex["k2v:readindex"]) && s.covers(&Request{}, []matchText{{text: "/"}}) {
+			parts = append(parts, `admin commands under "*" or NotAction`)
+		}
 		for _, c := range s.conditions {
 			name, r := c.key.name, &Request{}
 			uncertain := name == "aws:principaltype" && !s.anonymous || name == "s3:x-amz-content-sha256" || strings.Contains(name, "objecttag")
 			differs := c.negated && c.qualifier != single || c.holdsFor(nil, r) != c.compareAsMinIO(minioValues(name, nil, r)[0], r)
 			if uncertain || name == "aws:sourceip" || differs && !s.anonymous {
-				keys = append(keys, name)
+				parts = append(parts, "conditions on "+name)
 			}
 		}
 	}
-	if slices.Sort(keys); len(keys) == 0 {
+	if slices.Sort(parts); len(parts) == 0 {
 		return ""
 	}
-	return "conditions on " + strings.Join(slices.Compact(keys), ", ") + " may deny more than in MinIO: see docs/operations/import.md#permissions"
+	return "may be stricter than in MinIO for " + strings.Join(slices.Compact(parts), ", ") + ": see docs/operations/import.md#permissions"
 }

@@ -103,7 +103,7 @@ var differences = []difference{
 			defer resp.Body.Close()
 			return resp.Status
 		}},
-	{"Events", "`s3:ListBucket` is enough to watch a bucket. Metadata and the client's identity are shown only with `s3:ListenBucketNotification`.", nil},
+	{"Events", "In a bucket policy that is set in Hangar, `s3:ListBucket` is enough to watch a bucket. Metadata and the client's identity are shown only with `s3:ListenBucketNotification`.", nil},
 	{"Events", "There are no targets for Elasticsearch, MySQL, PostgreSQL and NSQ.", nil},
 }
 

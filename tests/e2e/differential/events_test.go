@@ -186,6 +186,16 @@ func (p pair) sameEventsOf(t *testing.T, u user) {
 // testWatchers checks a deliberate difference: a user with only s3:ListBucket can watch a bucket,
 // but sees no more than a listing shows.
 func (s *store) testWatchers(t *testing.T) {
+	s.send(root, call("PUT", adminAPI+"add-canned-policy", "name=tried", policy(rule("Allow", "s3:ListBucket", "probe"))))
+	resp, err := s.open(anna, call("GET", probeBucket, "events=s3:ObjectCreated:*", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if resp.Body.Close(); resp.StatusCode != http.StatusForbidden {
+		t.Errorf("watching with only s3:ListBucket in a MinIO policy: %s", resp.Status)
+	}
+	s.send(root, call("PUT", probeBucket, "policy=", `{"Statement":{"Effect":"Allow","Principal":{"AWS":"anna"},"Action":"s3:ListBucket","Resource":"arn:aws:s3:::probe"}}`))
+	defer s.send(root, call("DELETE", probeBucket, "policy=", ""))
 	for action, entitled := range map[string]bool{"ListBucket": false, "ListenBucketNotification": true} {
 		s.send(root, call("PUT", adminAPI+"add-canned-policy", "name=tried", policy(rule("Allow", "s3:"+action, "probe"))))
 		log := s.watch(t, anna, probeBucket)

@@ -3,6 +3,7 @@
 package miniousers
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
@@ -100,7 +101,7 @@ func (ids *Identities) Convert(rootUser string, now time.Time) (c Import) {
 	return c
 }
 
-// warnIfStricter names a policy whose conditions may deny more than in MinIO.
+// warnIfStricter names a policy that may deny more than in MinIO.
 func (i *Import) warnIfStricter(subject string, text json.RawMessage) {
 	if d, err := policy.OfMinIO(text); err == nil && d.StricterThanMinIO() != "" { // the server reports invalid policies
 		i.Warnings = append(i.Warnings, subject+": "+d.StricterThanMinIO())
@@ -157,6 +158,9 @@ func (i *Import) addAccount(id string, a credentials, now time.Time) (err error)
 	if out.Policy, err = a.sessionPolicy(); err == nil {
 		i.Request.ServiceAccounts = append(i.Request.ServiceAccounts, out)
 		i.warnIfStricter("service account "+id, out.Policy)
+		if bytes.Contains(out.Policy, []byte(`"admin:`)) {
+			i.Warnings = append(i.Warnings, "service account "+id+": cannot use mc admin, because it has a policy of its own")
+		}
 	}
 	return err
 }
