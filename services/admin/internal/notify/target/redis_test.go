@@ -1,6 +1,8 @@
 package target
 
 import (
+	"bytes"
+	"os"
 	"os/exec"
 	"testing"
 )
@@ -9,7 +11,7 @@ func TestRedis(t *testing.T) {
 	t.Parallel()
 	server := program(t, "redis-server")
 	b := startBroker(t, func(b *broker) *exec.Cmd {
-		return exec.Command(server, b.file("redis.conf", `bind 127.0.0.1
+		config, err := os.ReadFile(b.file("redis.conf", `bind 127.0.0.1
 port $PLAIN
 tls-port $SECURE
 tls-cert-file $DIR/cert.pem
@@ -18,6 +20,10 @@ tls-ca-cert-file $DIR/cert.pem
 requirepass s3cr3t
 user reader on >s3cr3t ~* +@read
 `))
+		check(t, err)
+		cmd := exec.Command(server, "-") // Redis would treat the file's path as a pattern
+		cmd.Stdin = bytes.NewReader(config)
+		return cmd
 	})
 	b.try(map[string]string{
 		"redis://:s3cr3t@127.0.0.1:$PLAIN/list":                                                        "",
