@@ -32,7 +32,7 @@ func (u *unknownTargets) find() map[string][]notify.Route {
 	defer u.mu.Unlock()
 	if v := u.s.deps.Mirror.View(); v != u.view {
 		u.view, u.routes = v, map[string][]notify.Route{}
-		for _, b := range v.Buckets() {
+		for _, b := range v.Notifying() {
 			for _, t := range notify.Targets(b) {
 				u.routes[t.String()] = append(u.routes[t.String()], notify.Route{Bucket: b.ID, Target: t})
 			}

@@ -52,7 +52,7 @@ func (o *Ops) reconciled(ctx context.Context, b *catalog.Bucket, r *catalog.Remo
 // no longer has newer data than its bucket. A new backup would include the record of the restore,
 // but not the result of the comparison with the target.
 func (o *Ops) ForgetReconciledRestores(ctx context.Context) error {
-	for _, b := range o.View().Buckets() {
+	for _, b := range o.View().Replicated() {
 		for _, r := range b.Remotes {
 			if r.RestoredRound == 0 || !o.reconciled(ctx, b, &r) {
 				continue
