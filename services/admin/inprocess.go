@@ -10,5 +10,5 @@ import (
 // The client is usable once the channel from Ready is closed.
 func (s *Service) Client() *http.Client { return s.http.Client() }
 
-// Operations returns the HTTP method of each Admin API operation, by name.
-func Operations() map[string]string { return httpapi.Methods() }
+// Operations returns the HTTP method of each JSON operation of the Admin API, by name.
+func Operations() map[string]string { return httpapi.JSONMethods() }

@@ -155,6 +155,17 @@ func Methods() map[string]string {
 	return all
 }
 
+// JSONMethods is Methods without the operations that take or return raw bytes.
+func JSONMethods() map[string]string {
+	all, raw := Methods(), typeOf[openapi.Octets]()
+	for _, o := range operations() {
+		if o.In == raw || o.Out == raw {
+			delete(all, o.Name)
+		}
+	}
+	return all
+}
+
 // special are the operations outside of /v2/.
 var special = []openapi.Operation{
 	{Name: "Health", Method: http.MethodGet, Path: "/health", Tag: tagSpecial, Open: true, Failures: []int{http.StatusServiceUnavailable},

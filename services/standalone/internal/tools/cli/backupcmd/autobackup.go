@@ -22,7 +22,7 @@ func autobackupCommand(c *command.CLI) *cobra.Command {
 		Long: `Back up daily, prune and verify, as hangar server does with HANGAR_BACKUP_TO. Run one
 such process beside a cluster of separate services. It reads HANGAR_BACKUP_TO,
 HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
-		Example: "  HANGAR_BACKUP_TO=/mnt/usb/hangar hangar autobackup",
+		Example: "  hangar autobackup --endpoint https://admin.example.org:3903",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var settings struct {
 				Backup autobackup.Config
