@@ -58,6 +58,8 @@ var rare = map[string]metricKind{
 	"hangar_events_waiting":                       {"gauge", "`target`", "Events that wait for the target because it does not take them.", "for buckets with notifications"},
 	"hangar_certificate_expiry_timestamp_seconds": {"gauge", "`setting`", "When the certificate that a listener shows expires, in Unix seconds.", "with TLS"},
 
+	"hangar_certificate_lifetime_seconds":              {"gauge", "`setting`", "Length of the validity period of a listener's certificate.", "with TLS"},
+	"hangar_cluster_problem_start_timestamp_seconds":   {"gauge", "`name` `severity` `subject`", "When a current problem began, in Unix seconds.", "while there is a problem"},
 	"hangar_acme_certificate_expiry_timestamp_seconds": {"gauge", "`domain`", "When the ACME certificate of a domain expires, in Unix seconds; 0 while there is none.", "with `HANGAR_TLS_DOMAIN`"},
 }
 
