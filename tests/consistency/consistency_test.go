@@ -111,7 +111,7 @@ var regressions = []struct {
 
 // TestRegressions plays again what once found something.
 func TestRegressions(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a further cluster under load would starve the others on two cores.
 	if os.Getenv("HANGAR_SEED") != "" {
 		t.Skip("one seed is asked for")
 	}
