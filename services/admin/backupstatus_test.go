@@ -20,3 +20,9 @@ func walkBackupStatus(t *testing.T, do doing) {
 		t.Errorf("after a complete and a failed backup: %s", a.body)
 	}
 }
+
+func walkBackupSchedule(do doing) {
+	change := m{"revision": do(200, "GetBackupSchedule", "", nil).json["revision"], "holder": "barn"}
+	do(200, "UpdateBackupSchedule", "", change)
+	do(409, "UpdateBackupSchedule", "", change)
+}

@@ -76,6 +76,9 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 	walkBlocks(t, do, all, blocksID)
 	walkCopies(t, do)
 	walkBackupStatus(t, do)
+	walkBackupSchedule(do)
+	walkAccess(t, do)
+	walkPointInTime(t, s, do)
 	walkLogs(do)
 
 	do(200, "Health", "", nil)

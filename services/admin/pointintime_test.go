@@ -1,0 +1,39 @@
+package admin_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/forward"
+)
+
+// walkPointInTime checks only the shape of the responses, with a gateway that returns empty pages.
+// tests/e2e rewinds and clones through a real gateway.
+func walkPointInTime(t *testing.T, s *site, do doing) {
+	secret := forward.NewSecret()
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := forward.ServeCall(r.Context(), r.URL.RawQuery, func(context.Context, m) (m, error) { return m{}, nil })
+		if err != nil {
+			t.Error(err)
+		}
+		w.Header().Set(forward.Header, secret.Receipt(r.Header.Get(forward.Header)))
+		w.Write(body)
+	}))
+	t.Cleanup(gateway.Close)
+	hostname, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.svc.UseGateway(forward.Endpoint{Addrs: []string{gateway.Listener.Addr().String()}, Hostname: hostname, Secret: secret})
+	id := do(200, "CreateBucket", "", m{"globalAlias": "rewound"}).json["id"].(string)
+	do(200, "UpdateBucket", "?id="+id, m{"settings": m{"versioning": "Enabled"}})
+	do(400, "RewindBucket", "", m{"bucketId": id})
+	do(200, "RewindBucket", "", m{"bucketId": id, "to": time.Now()})
+	do(200, "CloneBucket", "", m{"bucketId": id, "name": "cloned"})
+	do(200, "CloneBucket", "", m{"bucketId": id, "name": "cloned", "finish": true})
+	do(409, "CloneBucket", "", m{"bucketId": id, "name": "cloned"})
+}
