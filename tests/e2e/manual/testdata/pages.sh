@@ -254,6 +254,43 @@ page:operations/geo() {
 	HANGAR_ZONE=attic start photos
 }
 
+page:operations/alerts() {
+	fill 'smtp://USER:PASSWORD@mail.example.org?to=you@example.org' "$WEBHOOK"
+}
+
+page:operations/clocks() {
+	start
+	fill YYYY-MM-DD "$(printf '%(%F)T')"
+}
+
+page:operations/erasing() {
+	start photos
+	machine attic
+	hangar join "$(machine home && hangar invite --address "$HANGAR_CLUSTER_ADDR" | invitation)" --data "$data" --zone attic
+	machine home
+	hangar layout config --copies 2
+	hangar layout apply --yes --wait
+	s3 PUT photos/cat.jpg 'a cat'
+
+	# The second machine locks the first one out.
+	machine attic
+	stop
+	hangar --data "$data" control restore --force --yes
+	hangar server --data "$data"
+	machine home
+	await grep -q 'removed from its cluster' ~/home.log
+	stop
+	fill DIR "${data@Q}"
+	confirm 'layout rescue'
+	after 'backup'
+	prints '1 object'
+	holds photos/cat.jpg 'a cat'
+}
+
+page:operations/garage() { leave_all 'needs Garage: TestImportFromGarage'; }
+
+page:operations/lost-data() { start; }
+
 page:operations/homes() {
 	long 'machines join and leave, which takes minutes' || return 0
 	confirm 'machine remove attic'
