@@ -21,6 +21,7 @@ import (
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -195,7 +196,7 @@ func TestBackup(t *testing.T) {
 	const born = "GKborn00000000000000000001"
 	s := harness.Start(t, "HANGAR_DEFAULT_BUCKET=", "HANGAR_DEFAULT_ACCESS_KEY="+born)
 	c = harness.SDK(s.S3)
-	if out := hangarOn(t, s, 1, "backup", place); !strings.Contains(out, "hangar restore "+place) {
+	if out := hangarOn(t, s, 1, "backup", place); !strings.Contains(out, "hangar restore "+shell.Path(place)) {
 		t.Errorf("a backup of the new, empty cluster printed %q", out)
 	}
 	hangarOn(t, s, 0, "restore", elsewhere, "--bucket", harness.Bucket, "--prefix", "in/") // one prefix from the S3 backup
