@@ -146,13 +146,11 @@ func operations() []operation {
 	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations(), accessOperations()))
 }
 
-// Methods returns the HTTP method of each operation with JSON bodies, by name.
+// Methods returns the HTTP method of each operation, by name.
 func Methods() map[string]string {
 	all := map[string]string{}
 	for _, o := range operations() {
-		if binary := typeOf[openapi.Octets](); o.In != binary && o.Out != binary {
-			all[o.Name] = o.Method
-		}
+		all[o.Name] = o.Method
 	}
 	return all
 }
@@ -224,7 +222,6 @@ func (s *Server) routes() {
 	all := operations()
 	s.routesOfVersion1(all)
 	for _, o := range all {
-		s.names[o.Name] = true
 		s.app.Add(o.Method, o.Path, s.handler(o))
 		s.app.All(o.Path, s.handler(without(o.Name, invalid("this operation wants another HTTP method"))))
 	}

@@ -96,7 +96,7 @@ type Server struct {
 	publicS3     string
 	tickets      tickets
 	transfers    transfers
-	names        map[string]bool // of the operations
+	methods      map[string]string // see Methods
 	log          *slog.Logger
 	requests     *prometheus.CounterVec
 	seconds      *prometheus.HistogramVec
@@ -105,7 +105,7 @@ type Server struct {
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
-	s := &Server{ops: o.Ops, day: o.Day, alerts: o.Alerts, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), sessionKey: deriveSessionKey(o.AdminToken), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), names: map[string]bool{}, log: o.Log}
+	s := &Server{ops: o.Ops, day: o.Day, alerts: o.Alerts, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), sessionKey: deriveSessionKey(o.AdminToken), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: o.Log}
 	if s.log == nil {
 		s.log = slog.Default()
 	}

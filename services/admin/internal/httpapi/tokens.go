@@ -19,7 +19,7 @@ func checkScope(c call, scope *[]string) error {
 		return nil
 	}
 	for _, name := range *scope {
-		if !c.s.names[name] && !slices.Contains(scopeWords, name) {
+		if c.s.methods[name] == "" && !slices.Contains(scopeWords, name) {
 			return invalid("scope: there is no operation with this name: " + name)
 		}
 	}
