@@ -84,7 +84,7 @@ func (o *Ops) Health() Health {
 		}
 	}
 	h.KnownNodes = len(byID)
-	h.checkStorage(v.Layout, byID)
+	h.checkStorage(v.Layout, byID, joined)
 	o.checkGateways(&h, nodes)
 	h.checkBackups(o.backups.Load(), o.Now())
 	for _, w := range o.Layouts.WitnessWarnings(v.Layout) {
@@ -155,7 +155,7 @@ const (
 )
 
 // checkStorage checks the nodes of the layout, and the quorums that they form.
-func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Node) {
+func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Node, joined *adminv2.Overview) {
 	if l == nil {
 		h.add("no-layout", "", "no layout was applied yet")
 		return
@@ -184,15 +184,15 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 		n := nodes[id]
 		n.ID, n.Service = id, service
 		readable[id], writable[id] = n.Up && (n.Failing == "" || n.ReadOnly), n.Up && n.Failing == ""
-		h.checkStorageNode(n, l)
+		h.checkStorageNode(n, l, joined)
 	}
 	h.checkQuorums(l, readable, writable)
 }
 
-func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout) {
+func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) {
 	switch {
 	case !n.Up:
-		h.add("node-down", subjectOf(n), "%s node %s %s", n.Service, n.ID, describeDown(n, l))
+		h.add("node-down", subjectOf(n), "%s node %s %s", n.Service, n.ID, describeDown(n, l, joined))
 		return
 	case n.Failing != "":
 		h.add("node-unwritable", subjectOf(n), "%s node %s takes no writes: %s", n.Service, n.ID, n.Failing)
@@ -208,7 +208,7 @@ func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout) {
 }
 
 // describeDown says where a node that is down was, and what its duty in the layout is.
-func describeDown(n ops.Node, l *catalog.Layout) string {
+func describeDown(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) string {
 	text := "is down"
 	switch ring := l.Ring(n.Service); {
 	case !slices.Contains(ring.Nodes, n.ID):
@@ -217,6 +217,11 @@ func describeDown(n ops.Node, l *catalog.Layout) string {
 		text += " and leaving"
 	case !layouts.Holds(ring.Assign, ring.Nodes, n.ID):
 		text += " and joining"
+	}
+	if joined != nil {
+		if i := slices.IndexFunc(joined.Machines, func(m adminv2.Machine) bool { return slices.Contains(m.Nodes, n.ID.Long()) }); i >= 0 {
+			return text + " (machine " + joined.Machines[i].Name + ")"
+		}
 	}
 	if n.Hostname != "" {
 		text += ", last seen on " + n.Hostname
