@@ -96,7 +96,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 // Run completes the changes that crashed processes left unfinished, until ctx ends.
 func (p *Plane) Run(ctx context.Context) error {
 	if p.Mirror.WaitSynced(ctx) != nil {
-		return nil
+		return nil //nolint:nilerr // it fails only at shutdown
 	}
 	if err := p.IAM.RecomputeAll(ctx); err != nil {
 		p.Log.WarnContext(ctx, "not all users have the policies that are attached to them and their groups", "error", err)

@@ -16,7 +16,7 @@ const watchInterval = 5 * time.Second
 // Examine probes other zones and machines, reads the backup status, and returns the resulting
 // Health. For a cluster of joined machines, it also returns their Overview.
 func (o *Ops) Examine(ctx context.Context) (_ Health, v *machines.Overview, err error) {
-	o.Outages.Look(ctx)
+	_ = o.Outages.Look(ctx) // Health reads the result
 	if o.Machines.Joined() {
 		if v, err = o.Machines.Overview(ctx); err != nil {
 			return Health{}, nil, err
