@@ -122,7 +122,7 @@ func (s *side) besideAudience(ctx context.Context, name string, length time.Dura
 	if err := load.ResetPeak(s.pids()...); err != nil {
 		return err
 	}
-	arrived := time.Now().Add(time.Duration(visitors)*arrivalGap + playerBuffer)
+	arrived := time.Now().Add(time.Duration(visitors)*arrivalGap + 3*time.Second)
 	c := &audience{end: arrived.Add(length)}
 	ctx, cancel := context.WithDeadline(ctx, c.end.Add(time.Minute))
 	defer cancel()
