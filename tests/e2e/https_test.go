@@ -109,7 +109,7 @@ func TestHTTPSWithALocalCA(t *testing.T) {
 	for _, der := range [][]byte{block.Bytes, leaf.Raw} {
 		must(t, containsText(strings.ReplaceAll(s.Output(), ":", ""), fmt.Sprintf("%X", sha256.Sum256(der))))
 	}
-	must(t, containsText(strings.ReplaceAll(s.Output(), "'", ""), "export AWS_CA_BUNDLE="+shell.Path(caFile))) // quoted if TMPDIR needs it
+	must(t, containsText(s.Output(), "export AWS_CA_BUNDLE="+shell.Path(caFile)))
 	must(t, containsText(s.hangar("key", "env", harness.AccessKey), "export AWS_CA_BUNDLE='"+caFile))
 
 	must(t, containsText(s.hangar("bucket", "list"), harness.Bucket))
