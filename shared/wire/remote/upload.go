@@ -58,7 +58,10 @@ func (c *copying) uploadWhole(ctx context.Context) error {
 	if id := out.Header.Get(headerVersionID); id != "" && id != "null" {
 		return errors.Join(err, c.b.Delete(ctx, o.Key, id))
 	}
-	return errors.Join(err, c.b.DeleteIf(ctx, o.Key, out.ETag))
+	if e := c.b.DeleteIf(ctx, o.Key, out.ETag); Status(e) != http.StatusPreconditionFailed {
+		return errors.Join(err, e)
+	}
+	return err // another write has already replaced the corrupt copy
 }
 
 // put uploads an object or a part with a checksum that the store verifies, and fills in the unknown

@@ -233,6 +233,7 @@ func (t *backupRun) content(ctx context.Context, r *adminapi.Row) error {
 
 // writeIfMissing writes an immutable file, unless the repository has an intact copy.
 func (t *backupRun) writeIfMissing(ctx context.Context, name string, make func() ([]byte, error)) error {
+	defer t.writing.Lock(name)()
 	if t.files.set(name, needed); t.files.is(name, present) {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/wire/remote"
 )
 
 // Options of a backup.
@@ -62,6 +63,8 @@ type backupRun struct {
 	// mayBeEmpty allows a backup without any rows.
 	mayBeEmpty bool
 	slots      *semaphore.Weighted
+	// writing keeps objects that share a block from uploading it at the same time.
+	writing remote.KeyLocks
 	// written is the new backup, once it is durable.
 	written *index
 
