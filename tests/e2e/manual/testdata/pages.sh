@@ -168,6 +168,8 @@ page:replication() {
 
 page:s3-tests() { leave_all 'fetches the suite, and takes minutes'; }
 
+page:testing() { leave_all 'is a part of make test-long'; }
+
 page:sites() {
 	start
 	mkdir public
