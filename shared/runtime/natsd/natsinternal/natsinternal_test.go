@@ -18,7 +18,7 @@ import (
 )
 
 // checkedVersion is the version of NATS whose source this package was last compared with.
-const checkedVersion = "2.15.2"
+const checkedVersion = "2.15.3"
 
 // awaitTimeout bounds each wait for an event.
 const awaitTimeout = 2 * time.Minute
