@@ -1,7 +1,7 @@
 package gateway
 
-// witnessed reports whether the layout has a witness node, or is changing to have one.
+// witnessed reports whether the layout has a dedicated witness, or is changing to have one.
 func (g *Gateway) witnessed() bool {
 	l := g.deps.View().Layout
-	return l != nil && l.Blocks.Witnessed()
+	return l != nil && (!l.Blocks.Witness.IsZero() || !l.Blocks.NextWitness.IsZero())
 }

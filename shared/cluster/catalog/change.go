@@ -74,7 +74,7 @@ func (l *Layout) Begin(p Placement, now time.Time) (Layout, error) {
 		}
 		ring := next.Ring(s)
 		if ring.Epoch == 0 {
-			*ring = layout.Ring{Epoch: 1, Bits: a.Bits(), Nodes: a.Nodes, Assign: a.Assign, Witness: a.Witness}
+			*ring = layout.Ring{Epoch: 1, Bits: a.Bits(), Nodes: a.Nodes, Assign: a.Assign, Witness: a.Witness, LastIsWitness: a.LastIsWitness}
 			if p.Bits != ring.Bits {
 				ring.Born = p.Bits
 			}
@@ -126,7 +126,7 @@ func (l *Layout) Replace(old, by object.NodeID, now time.Time) (Layout, error) {
 		if i := slices.Index(nodes, old); i >= 0 {
 			nodes[i] = by
 		}
-		a := layout.Assignment{Nodes: nodes, Assign: r.Assign, Witness: r.Witness}
+		a := layout.Assignment{Nodes: nodes, Assign: r.Assign, Witness: r.Witness, LastIsWitness: r.LastIsWitness}
 		if a.Witness == old {
 			a.Witness = by
 		}

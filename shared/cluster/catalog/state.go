@@ -192,6 +192,8 @@ type Role struct {
 	Tags          []string `json:"tags,omitempty"`
 	// Witness says that a block node stores blocks only while another node lacks them.
 	Witness bool `json:"witness,omitempty"`
+	// Disk is the path of the node's disk on a server with --disks, and empty for other nodes.
+	Disk string `json:"disk,omitempty"`
 }
 
 // Bystander is a role that places nothing: that of a node without capacity, as gateways

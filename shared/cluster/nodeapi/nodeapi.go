@@ -52,6 +52,8 @@ type Node struct {
 	// that keeps none.
 	PID int    `json:"pid,omitempty"`
 	Dir string `json:"dir,omitempty"`
+	// DiskPath is the path of the node's disk on a server with --disks, and empty for other nodes.
+	DiskPath string `json:"diskPath,omitempty"`
 	// Replaces are nodes whose data was in Dir and is old or gone: this one is to have
 	// their place in the layout.
 	Replaces []object.NodeID `json:"replaces,omitempty"`
@@ -150,6 +152,11 @@ type Disk struct {
 	TotalBytes int64 `json:"totalBytes"`
 	// FileSystem is the same for all nodes whose room is the same; empty: unknown.
 	FileSystem string `json:"fileSystem,omitempty"`
+	// PendingBlocks counts the blocks that the node has yet to fetch, or to hand over as a witness.
+	PendingBlocks int64 `json:"pendingBlocks,omitempty"`
+	// Uncompared is set while the node may lack further blocks: it has started or missed writes, and
+	// has not compared itself with all other replicas since.
+	Uncompared bool `json:"uncompared,omitempty"`
 }
 
 // Register makes self visible to List until stop is called or the connection

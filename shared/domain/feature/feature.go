@@ -59,6 +59,8 @@ const (
 	// Rewind is the level from which objects record the gaps in their version history, and buckets
 	// may be rewound and cloned.
 	Rewind Level = 18
+	// Disks is the level from which roles may name a disk, and each partition may have its own witness.
+	Disks = Rewind
 
 	// Newest is the highest level that this build of Hangar supports.
 	Newest = Rewind

@@ -44,6 +44,8 @@ type Assignment struct {
 	Moves int
 	// Witness, unless zero, is the node that WithWitness added to every partition.
 	Witness object.NodeID
+	// LastIsWitness is set by WithPartitionWitnesses.
+	LastIsWitness bool
 }
 
 // Bits gives the number of partitions.

@@ -101,7 +101,7 @@ func heldBefore(prev *Ring, nodes []Node, parts int) [][]int {
 	}
 	for part := range min(parts, len(prev.Assign)) {
 		for _, a := range prev.Assign[part] {
-			if i, ok := index[prev.Nodes[a]]; ok {
+			if i, ok := index[prev.Nodes[a]]; ok && prev.Nodes[a] != prev.WitnessOf(Partition(part)) {
 				held[part] = append(held[part], i)
 			}
 		}

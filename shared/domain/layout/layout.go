@@ -99,6 +99,10 @@ type Ring struct {
 	// and NextWitness the same of Next. Only rings of blocks have a witness: see witness.go.
 	Witness     object.NodeID `json:"witness,omitzero"`
 	NextWitness object.NodeID `json:"nextWitness,omitzero"`
+	// LastIsWitness says that each partition has a witness of its own: the last member of its set in
+	// Assign. NextLastIsWitness says the same of Next.
+	LastIsWitness     bool `json:"lastIsWitness,omitempty"`
+	NextLastIsWitness bool `json:"nextLastIsWitness,omitempty"`
 }
 
 // Joint reports whether a change of the assignment is under way.
@@ -142,7 +146,7 @@ func (r *Ring) Changes(p Partition) bool {
 	if !r.Joint() {
 		return false
 	}
-	return len(r.Assign[p]) != len(r.Next[p]) || len(r.Gains(p)) > 0 || r.Witness != r.NextWitness
+	return len(r.Assign[p]) != len(r.Next[p]) || len(r.Gains(p)) > 0 || r.WitnessOf(p) != r.FinalWitnessOf(p)
 }
 
 // Shrinks reports whether p has fewer members in the next assignment.
@@ -161,7 +165,7 @@ func (r *Ring) Copies() (most int) {
 	for _, set := range sets {
 		most = max(most, len(set))
 	}
-	if _, has := r.FinalWitness(); has {
+	if !r.FinalWitnessOf(0).IsZero() {
 		most--
 	}
 	return most
@@ -185,7 +189,7 @@ func (r *Ring) Moves() (partitions int) {
 // it is at rest, and only as the beginning of a change: Begin makes the epoch by which
 // nodes learn of it.
 func (r *Ring) Split(bits uint8) *Ring {
-	split := &Ring{Epoch: r.Epoch, Bits: bits, Born: r.Bits, Nodes: r.Nodes, Witness: r.Witness}
+	split := &Ring{Epoch: r.Epoch, Bits: bits, Born: r.Bits, Nodes: r.Nodes, Witness: r.Witness, LastIsWitness: r.LastIsWitness}
 	parts := 1 << (bits - r.Bits)
 	for p, set := range r.Assign {
 		split.Assign = append(split.Assign, slices.Repeat([][]uint16{set}, parts)...)
@@ -287,6 +291,7 @@ func (r *Ring) Holds(p Partition, n object.NodeID) bool {
 func (r *Ring) Begin(a Assignment) *Ring {
 	next := &Ring{Epoch: r.Epoch + 1, Bits: r.Bits, Born: r.Born, Nodes: slices.Clone(r.Nodes), Assign: r.Assign, Since: r.Since}
 	next.Witness, next.NextWitness = r.Witness, a.Witness
+	next.LastIsWitness, next.NextLastIsWitness = r.LastIsWitness, a.LastIsWitness
 	index := make(map[object.NodeID]uint16, len(r.Nodes))
 	for i, n := range next.Nodes {
 		index[n] = uint16(i)
@@ -310,11 +315,11 @@ func (r *Ring) Begin(a Assignment) *Ring {
 // End returns the ring, one epoch later, that a joint ring leads to; with
 // abort, the one it came from.
 func (r *Ring) End(abort bool) *Ring {
-	to, witness := r.Next, r.NextWitness
+	to, witness, last := r.Next, r.NextWitness, r.NextLastIsWitness
 	if abort {
-		to, witness = r.Assign, r.Witness
+		to, witness, last = r.Assign, r.Witness, r.LastIsWitness
 	}
-	end := &Ring{Epoch: r.Epoch + 1, Bits: r.Bits, Born: r.Born, Witness: witness}
+	end := &Ring{Epoch: r.Epoch + 1, Bits: r.Bits, Born: r.Born, Witness: witness, LastIsWitness: last}
 	index := map[object.NodeID]uint16{}
 	for p, set := range to {
 		members, since := make([]uint16, len(set)), make([]uint64, len(set))

@@ -236,11 +236,11 @@ func (c *Cluster) zones() map[object.NodeID]string {
 func Tolerated(ring *layout.Ring, zones map[object.NodeID]string) (away, lost Tolerance) {
 	away = Tolerance{layout.MaxReplicationFactor, layout.MaxReplicationFactor}
 	lost = away
-	for _, set := range ring.Assign {
+	for p, set := range ring.Assign {
 		members, keepers, others := map[string]int{}, map[string]int{}, -1
 		for _, n := range set {
 			node := ring.Nodes[n]
-			if members[zones[node]]++; node != ring.Witness {
+			if members[zones[node]]++; node != ring.WitnessOf(layout.Partition(p)) {
 				keepers[zones[node]]++
 				others++
 			}

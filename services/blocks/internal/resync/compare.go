@@ -154,23 +154,26 @@ func (c *Comparer) compareSums(ctx context.Context, ring *layout.Ring) (done out
 	if ring.Bits < blockapi.LeastSetBits {
 		return done, false, nil
 	}
-	common := shared(ring, c.Self)
-	for n, partitions := range common {
-		began := time.Now()
+	var differ []object.NodeID
+	for with, partitions := range shared(ring, c.Self) {
+		n, began := with.node, time.Now()
 		mine, err := c.Store.Sum(ctx, partitions)
 		if err != nil {
 			return nil, false, err
 		}
-		switch theirs, err := c.Network.At(n).Sum(ctx, partitions); {
-		case fault.Is(err, fault.NotImplemented):
-		case err != nil || theirs.Refs == 0 || theirs.Same(mine):
-			done[n] = err
+		theirs, err := c.Network.At(n).Sum(ctx, partitions)
+		if fault.Is(err, fault.NotImplemented) || err == nil && theirs.Refs > 0 && !theirs.Same(mine) {
+			differ = append(differ, n)
 		}
+		done[n] = cmp.Or(done[n], err)
 		if err := c.work.Rest(ctx, time.Since(began)); err != nil {
 			return nil, false, err
 		}
 	}
-	return done, len(done) == len(common), nil
+	for _, n := range differ {
+		delete(done, n)
+	}
+	return done, len(differ) == 0, nil
 }
 
 // comparePartitions compares each partition with the members that are not done, beginning

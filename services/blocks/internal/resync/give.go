@@ -26,6 +26,11 @@ const confirmBlocks = 16
 // has it collected here. Either way a later pass is done. The error says that
 // something is left. A witness gives up its blocks in the same way, to the keepers.
 func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
+	if ring.Bits >= blockapi.LeastSetBits {
+		if n, err := m.Surplus(ctx, ring); n == 0 || err != nil {
+			return err
+		}
+	}
 	var errs []error
 	adopted := false
 	silent := map[object.NodeID]bool{} // members that failed to confirm: not asked again in this pass
@@ -35,7 +40,7 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 		if member && !ring.StandsBy(p, m.Self) || len(members) == 0 {
 			continue
 		}
-		members = slices.DeleteFunc(members, func(n object.NodeID) bool { return n == ring.Witness })
+		members = slices.DeleteFunc(members, func(n object.NodeID) bool { return n == ring.WitnessOf(p) })
 		if slices.ContainsFunc(members, func(n object.NodeID) bool { return silent[n] }) {
 			continue
 		}
@@ -61,6 +66,19 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Surplus counts the blocks that the node has to hand over, as a witness or as a former replica. It
+// reads no disk while the index is unchanged.
+func (m *Mover) Surplus(ctx context.Context, ring *layout.Ring) (int64, error) {
+	foreign := blockapi.NoPartitions(ring.Bits)
+	for p := range layout.Partition(ring.Partitions()) {
+		if !ring.Holds(p, m.Self) || ring.StandsBy(p, m.Self) {
+			foreign.Add(p)
+		}
+	}
+	sum, err := m.Store.Sum(ctx, foreign)
+	return max(sum.Blocks, min(sum.Refs, 1)), err
 }
 
 func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []object.NodeID, span blockapi.Span, silent map[object.NodeID]bool) error {

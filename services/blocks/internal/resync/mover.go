@@ -176,7 +176,7 @@ func (m *Mover) run(ctx context.Context) error {
 		}
 		m.work.Idle()
 		wait := m.Interval
-		if witness, _ := m.Ring().FinalWitness(); witness == m.Self {
+		if witness, _ := m.Ring().FinalWitness(); witness == m.Self || m.Ring().Witnessed() && witness.IsZero() {
 			wait = min(wait, handOverEvery)
 		}
 		if err != nil {
@@ -298,7 +298,7 @@ func (m *Mover) fill(ctx context.Context, ring *layout.Ring, p layout.Partition,
 		from := origin{ring.Epoch, nodes}
 		// A witness never counts as complete: it may have come without taking anything over.
 		var err error
-		if n != ring.Witness && m.pull(ctx, from, n, p, ring.Bits, true, was) == nil {
+		if n != ring.WitnessOf(p) && m.pull(ctx, from, n, p, ring.Bits, true, was) == nil {
 			complete++
 		} else {
 			err = m.pull(ctx, from, n, p, ring.Bits, false, was)
@@ -357,7 +357,8 @@ func (m *Mover) pull(ctx context.Context, from origin, n object.NodeID, p layout
 		if len(missing) > 0 && span.Has(missing[0]) {
 			spans = []blockapi.Span{span}
 		}
-	} else {
+	}
+	if !was || mine.All.Refs < d.All.Refs/2 { // a former witness has nearly everything to fetch
 		m.count(p, func(f *fill) { f.total, f.totalBytes = max(f.total, d.All.Blocks), max(f.totalBytes, d.All.Bytes) })
 	}
 	seen := &fill{} // at this node; most of it was brought from the one before

@@ -45,16 +45,23 @@ func others(ring *layout.Ring, p layout.Partition, self object.NodeID) (nodes []
 	return nodes, member
 }
 
-// shared returns for each other node the partitions that self compares with that node.
-func shared(ring *layout.Ring, self object.NodeID) map[object.NodeID]blockapi.Partitions {
-	with := map[object.NodeID]blockapi.Partitions{}
+// peer is another node in one of its roles: it may keep some partitions and witness others.
+type peer struct {
+	node    object.NodeID
+	witness bool
+}
+
+// shared returns for each peer the partitions that self compares with that peer.
+func shared(ring *layout.Ring, self object.NodeID) map[peer]blockapi.Partitions {
+	with := map[peer]blockapi.Partitions{}
 	for i := range ring.Partitions() {
 		p := layout.Partition(i)
 		peers, member := others(ring, p, self)
 		if !member || ring.StandsBy(p, self) {
 			continue
 		}
-		for _, n := range peers {
+		for _, node := range peers {
+			n := peer{node, ring.StandsBy(p, node)}
 			if with[n] == nil {
 				with[n] = blockapi.NoPartitions(ring.Bits)
 			}
@@ -75,7 +82,7 @@ func alike(ring *layout.Ring, p layout.Partition, self object.NodeID) int {
 	n, most := 1, ring.Partitions()/questions
 	for ; n < most && int(p)+n < ring.Partitions() && !ring.Joint(); n++ {
 		next, member := others(ring, p+layout.Partition(n), self)
-		if !member || len(next) != len(first) || slices.ContainsFunc(next, func(o object.NodeID) bool { return !slices.Contains(first, o) }) {
+		if !member || ring.WitnessOf(p+layout.Partition(n)) != ring.WitnessOf(p) || len(next) != len(first) || slices.ContainsFunc(next, func(o object.NodeID) bool { return !slices.Contains(first, o) }) {
 			break
 		}
 	}
@@ -115,13 +122,13 @@ func sources(ring *layout.Ring, p layout.Partition, self object.NodeID, complete
 	if len(dead) >= sets[0].Majority() {
 		nodes = append(nodes, dead...)
 	}
-	if i := slices.Index(nodes, ring.Witness); i > 0 {
+	if i := slices.Index(nodes, ring.WitnessOf(p)); i > 0 {
 		nodes[0], nodes[i] = nodes[i], nodes[0]
 	}
 	switch {
 	case !sets[0].Has(self):
 		return nodes, sets[0].Majority()
-	case complete && self != ring.Witness:
+	case complete && self != ring.WitnessOf(p):
 		return nodes, len(sets[0]) - sets[0].Majority()
 	}
 	return nodes, len(sets[0])

@@ -150,7 +150,7 @@ func waitsForever(ring *layout.Ring, nodes []object.NodeID) bool {
 		for i, set := range sets {
 			left := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return slices.Contains(nodes, n) })
 			if i == 0 && len(left) < len(set) { // a witness has no full copy of the data, so it cannot be the source of a transfer
-				left = slices.DeleteFunc(left, func(n object.NodeID) bool { return n == ring.Witness })
+				left = slices.DeleteFunc(left, func(n object.NodeID) bool { return n == ring.WitnessOf(layout.Partition(p)) })
 			}
 			if len(left) < set.Majority() || i > 0 && len(left) < len(set) {
 				return true

@@ -47,6 +47,8 @@ type StagedRole struct {
 	Tags          []string
 	// Witness makes a block node the witness, or a keeper; nil leaves the node as it is.
 	Witness *bool
+	// Disk is the path of the node's disk; empty leaves it as it is.
+	Disk string
 }
 
 // Parameters are what is to be so of the whole layout. The zero value of each keeps it.
@@ -147,8 +149,10 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 		service = cmp.Or(r.Service, o.serviceOf(l, node))
 	}
 	if r.CapacityBytes != nil && service != "" {
-		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags}}
-		c.Role.Witness = at >= 0 && l.Roles[at].Witness
+		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags, Disk: r.Disk}}
+		if at >= 0 {
+			c.Role.Witness, c.Role.Disk = l.Roles[at].Witness, cmp.Or(r.Disk, l.Roles[at].Disk)
+		}
 		if r.Witness != nil {
 			c.Role.Witness = *r.Witness
 		}
@@ -174,7 +178,7 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 }
 
 func sameRole(a, b catalog.Role) bool {
-	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && a.Witness == b.Witness && slices.Equal(a.Tags, b.Tags)
+	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && a.Witness == b.Witness && a.Disk == b.Disk && slices.Equal(a.Tags, b.Tags)
 }
 
 // serviceOf is the service of a node by its role, or by what it says of itself; empty for
@@ -426,7 +430,10 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 			in.Nodes = append(in.Nodes, layout.Node{ID: r.Node, Zone: r.Zone, Capacity: r.CapacityBytes})
 		}
 	}
-	if o.View().Cluster.Level >= feature.Partitions {
+	disks := countDisks(to.Roles, service)
+	// The disks of one machine share its memory, and more partitions would cost each of them some.
+	oneMachine := disks > 0 && !slices.ContainsFunc(in.Nodes, func(n layout.Node) bool { return n.Zone != in.Nodes[0].Zone })
+	if o.View().Cluster.Level >= feature.Partitions && !oneMachine {
 		in.Bits = max(in.Bits, layout.BitsFor(len(in.Nodes)))
 	}
 	if ring.Epoch > 0 {
@@ -439,8 +446,12 @@ func (o *Ops) assign(current *catalog.Layout, to *catalog.Placement, service str
 			copies, service, len(in.Nodes))
 	}
 	a, err := layout.Compute(in)
-	if witness := witnesses(to.Roles); err == nil && service == ops.ServiceBlocks && len(witness) > 0 {
+	switch witness := witnesses(to.Roles); {
+	case err != nil || service != ops.ServiceBlocks:
+	case len(witness) > 0:
 		a = a.WithWitness(witness[0].Node)
+	case copies == 2 && disks > 0 && len(in.Nodes) > copies:
+		a, err = a.WithPartitionWitnesses(in.Nodes), o.View().Cluster.Require(feature.Disks, "A server with several disks")
 	}
 	return a, err
 }
@@ -453,13 +464,12 @@ func PartitionUse(r *layout.Ring, roles []catalog.Role) (stored map[object.NodeI
 	if r.Joint() {
 		sets = r.Next // roles say where it leads
 	}
-	for _, set := range sets {
+	for p, set := range sets {
 		for _, i := range set {
-			stored[r.Nodes[i]]++
+			if n := r.Nodes[i]; n != r.FinalWitnessOf(layout.Partition(p)) {
+				stored[n]++
+			}
 		}
-	}
-	if witness, has := r.FinalWitness(); has {
-		delete(stored, witness)
 	}
 	partitionBytes = -1
 	for _, role := range roles {

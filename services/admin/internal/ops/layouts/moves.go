@@ -37,7 +37,7 @@ func gains(l *catalog.Layout, p int) []object.NodeID { return l.Blocks.Gains(lay
 // the next set has.
 func keepers(ring *layout.Ring, p layout.Partition) (sets []layout.ReplicaSet, gained []object.NodeID) {
 	sets = ring.Sets(p)
-	for i, witness := range []object.NodeID{ring.Witness, ring.NextWitness}[:len(sets)] {
+	for i, witness := range []object.NodeID{ring.WitnessOf(p), ring.FinalWitnessOf(p)}[:len(sets)] {
 		sets[i] = slices.DeleteFunc(sets[i], func(n object.NodeID) bool { return n == witness })
 	}
 	return sets, slices.DeleteFunc(slices.Clone(sets[len(sets)-1]), sets[0].Has)
@@ -61,7 +61,7 @@ func (o *Ops) moves(service string, ring *layout.Ring) (moves []Move) {
 			count[pair{sets[0][(int(p)+i)%len(sets[0])], n}]++
 		}
 	}
-	held, _ := PartitionUse(&layout.Ring{Nodes: ring.Nodes, Assign: ring.Assign}, nil)
+	held, _ := PartitionUse(&layout.Ring{Nodes: ring.Nodes, Assign: ring.Assign, LastIsWitness: ring.LastIsWitness}, nil)
 	used := map[object.NodeID]int64{}
 	for _, n := range o.Fleet.Nodes() {
 		if n.Service == service && n.TotalBytes > 0 {

@@ -189,7 +189,7 @@ func safety(l *catalog.Layout) (s adminv2.Safety) {
 			s = adminv2.Safety{Copies: ring.Copies(), MetaCopies: ring.Copies(), Away: away, Lost: lost}
 			continue
 		}
-		s.Copies, s.Witness, s.Away, s.Lost = min(s.Copies, ring.Copies()), ring.Witnessed(), s.Away.Least(away), s.Lost.Least(lost)
+		s.Copies, s.Witness, s.Away, s.Lost = min(s.Copies, ring.Copies()), !ring.Witness.IsZero(), s.Away.Least(away), s.Lost.Least(lost)
 	}
 	return s
 }

@@ -31,11 +31,19 @@ func witnesses(roles []catalog.Role) []catalog.Role {
 	return slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool { return !r.Witness })
 }
 
+// countDisks counts a service's roles that name a disk.
+func countDisks(roles []catalog.Role, service string) int {
+	return len(slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool { return r.Service != service || r.Disk == "" }))
+}
+
 // checkReplicaFeatures validates a separate replication factor for metadata, and checks that the
 // feature level allows that factor or a witness.
 func (o *Ops) checkReplicaFeatures(ctx context.Context, changes []catalog.RoleChange, metaCopies int) error {
 	if metaCopies < 0 || metaCopies > layout.MaxReplicationFactor {
 		return fault.New(fault.Invalid, "%d copies of metadata are not possible: there can be 1 to %d", metaCopies, layout.MaxReplicationFactor)
+	}
+	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Disk != "" }) {
+		return o.Require(ctx, feature.Disks, "A server with several disks")
 	}
 	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Witness }) {
 		return o.Require(ctx, feature.Replicas, "A witness")
@@ -64,6 +72,7 @@ func (o *Ops) stageCopies(current *catalog.Layout, s *catalog.StagedLayout, p Pa
 // copies returns a service's replication factor, not counting a witness node, after the staged
 // changes are applied. Unless a replication factor for metadata is staged, metadata follows a
 // change of the blocks' replication factor, with one more replica if there is a witness node.
+// Beside two block replicas on disks, metadata has three as soon as it has three nodes.
 func (o *Ops) copies(current *catalog.Layout, s *catalog.StagedLayout, service string) int {
 	now := cmp.Or(current.Ring(service).Copies(), o.View().Cluster.ReplicationFactor)
 	switch {
@@ -74,7 +83,12 @@ func (o *Ops) copies(current *catalog.Layout, s *catalog.StagedLayout, service s
 	case s.MetaCopies != 0:
 		return s.MetaCopies
 	}
-	witness := min(len(witnesses(merge(current, s).Roles)), 1)
+	roles := merge(current, s).Roles
+	if countDisks(roles, ops.ServiceBlocks) > 0 && o.copies(current, s, ops.ServiceBlocks) == 2 {
+		nodes := len(slices.DeleteFunc(roles, func(r catalog.Role) bool { return r.Service != service }))
+		return max(2, min(nodes, max(now, 3)))
+	}
+	witness := min(len(witnesses(roles)), 1)
 	if s.Copies == 0 && witness == len(witnesses(current.Roles)) {
 		return now
 	}
@@ -109,7 +123,7 @@ func (o *Ops) Propose(ctx context.Context, roles []catalog.Role) error {
 	}
 	var staged []StagedRole
 	for _, r := range roles {
-		staged = append(staged, StagedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, CapacityBytes: &r.CapacityBytes})
+		staged = append(staged, StagedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, CapacityBytes: &r.CapacityBytes, Disk: r.Disk})
 		if r.Witness {
 			staged[len(staged)-1].Witness = &r.Witness
 		}

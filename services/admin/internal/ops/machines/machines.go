@@ -126,7 +126,9 @@ func countPartitions(l *catalog.Layout, nodes []object.NodeID, up map[object.Nod
 				continue
 			}
 			h.Partitions++
-			if !slices.ContainsFunc(before, func(n object.NodeID) bool { return up[n] && n != ring.Witness && !slices.Contains(nodes, n) }) {
+			if !slices.ContainsFunc(before, func(n object.NodeID) bool {
+				return up[n] && n != ring.WitnessOf(layout.Partition(p)) && !slices.Contains(nodes, n)
+			}) {
 				h.Alone++
 			}
 		}

@@ -34,6 +34,8 @@ type Ops struct {
 type BootstrapInput struct {
 	Region            string
 	ReplicationFactor int
+	// MetaCopies is the replication factor of rows; 0 derives it from ReplicationFactor and the roles.
+	MetaCopies int
 	// PartitionBits defaults to layout.DefaultBits.
 	PartitionBits uint8
 	// Consistency of a new cluster; empty means consistent.
@@ -124,7 +126,7 @@ func (o *Ops) bootLayout(ctx context.Context, in BootstrapInput, out *Bootstrapp
 	if err != nil || current != nil || len(in.Roles) == 0 {
 		return err
 	}
-	var changes catalog.StagedLayout
+	changes := catalog.StagedLayout{MetaCopies: in.MetaCopies}
 	for _, r := range in.Roles {
 		c := catalog.RoleChange{Node: r.Node, Role: &r}
 		if err := o.Layouts.CompleteRole(&catalog.Layout{}, &c); err != nil {

@@ -1,0 +1,71 @@
+package blocks_test
+
+import (
+	"maps"
+	"testing"
+
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// spreadOver changes the layout to two replicas on the given disks, with a witness per partition if
+// there is a third disk. When the change ends, both replicas must have the given blocks.
+func (c *cluster) spreadOver(disks []object.NodeID, all map[object.Hash][]byte, dead ...object.NodeID) {
+	c.t.Helper()
+	in := layout.Input{Bits: bits, ReplicationFactor: 2, Previous: c.ctl.ring()}
+	for _, id := range disks {
+		in.Nodes = append(in.Nodes, layout.Node{ID: id, Zone: "box", Capacity: 1 << 40})
+	}
+	a, err := layout.Compute(in)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if len(disks) > 2 {
+		a = a.WithPartitionWitnesses(in.Nodes)
+	}
+	joint := c.begin(a, dead...)
+	for _, n := range disks {
+		order := nodeapi.Transfer{Epoch: joint.Epoch, Skip: dead}
+		for p := range layout.Partition(1 << bits) {
+			if joint.Changes(p) && joint.Sets(p)[1].Has(n) {
+				order.Partitions = append(order.Partitions, p)
+			}
+		}
+		c.until("a disk is filled", func() bool {
+			progress, err := nodeapi.AskTransfer(c.t.Context(), c.admin, "blocks", n, order)
+			return err == nil && len(progress.Done) == len(order.Partitions)
+		})
+	}
+	for h, plain := range all {
+		c.mustHold(map[object.Hash][]byte{h: plain}, joint.Sets(layout.OfHash(h, bits))[1][:2]...)
+	}
+	c.ctl.set(*joint.End(false))
+}
+
+// references counts the references on the given nodes.
+func (c *cluster) references(nodes []object.NodeID) (n int) {
+	for _, id := range nodes {
+		n += int(c.all(id).Refs)
+	}
+	return n
+}
+
+// TestEveryBlockStaysOnTwoDisks grows one disk to four, and then loses one disk after another.
+func TestEveryBlockStaysOnTwoDisks(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 4, 1)
+	all := written(t, c.Client, 30)
+	c.spreadOver(c.ids[:3], all)
+	c.spreadOver(c.ids, all)
+	for disks := c.ids; len(disks) > 2; disks = disks[1:] {
+		c.until("each block is stored twice", func() bool { return c.references(disks) == 2*len(all) })
+		c.stop(disks[0])
+		before := c.references(disks[1:])
+		maps.Copy(all, written(t, c.Client, 20))
+		if added := c.references(disks[1:]) - before; added != 2*20 {
+			t.Fatalf("20 blocks were stored %d times while a disk was down", added)
+		}
+		c.spreadOver(disks[1:], all, disks[0])
+	}
+}
