@@ -176,7 +176,7 @@ func TestLayout(t *testing.T) {
 	meta, blocks := role("meta"), role("blocks")
 	s.want(400, "POST", "/v2/UpdateClusterLayout", m{"roles": []m{role("gateway")}})
 	s.want(200, "POST", "/v2/UpdateClusterLayout", m{"roles": []m{role("")}}) // it may come yet
-	if p := s.want(200, "POST", "/v2/PreviewClusterLayoutChanges", nil).json; !strings.Contains(fmt.Sprint(p["error"]), "nobody has heard of") {
+	if p := s.want(200, "POST", "/v2/PreviewClusterLayoutChanges", nil).json; !strings.Contains(fmt.Sprint(p["error"]), "unknown node") {
 		t.Errorf("%v", p)
 	}
 	s.want(200, "POST", "/v2/RevertClusterLayout", nil)
@@ -279,7 +279,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		{"UpdateBucket?id=" + strings.Repeat("0", 32), m{"quotas": m{"maxSize": "1G"}}, "quotas.maxSize has to be a whole number, not a string"},
 		{"UpdateBucket?id=" + strings.Repeat("0", 32), m{"quotas": m{"maxSize": -1}}, "a quota is not negative"},
 		{"AddBucketAlias", m{"bucketId": strings.Repeat("0", 32), "localAlias": "x"}, "give either globalAlias, or localAlias and accessKeyId"},
-		{"ApplyClusterLayout", m{"version": 9}, "version 9 was asked for"},
+		{"ApplyClusterLayout", m{"version": 9}, "version 9 was requested"},
 	} {
 		message := fmt.Sprint(s.want(400, "POST", "/v2/"+c.path, c.in).json["message"])
 		if !strings.Contains(message, c.want) || strings.Contains(message, "invalid: ") || strings.Contains(message, "wire.") {

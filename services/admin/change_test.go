@@ -168,7 +168,7 @@ func TestChangeIsCarriedOut(t *testing.T) {
 		s.want(200, "POST", "/v2/UpdateClusterLayout", m{"roles": []m{add(meta[3]), add(blocks[3])}})
 		return s.want(200, "POST", "/v2/PreviewClusterLayoutChanges", nil).json
 	}()
-	if moves := preview["moves"].([]any); len(moves) < 6 || !strings.Contains(fmt.Sprint(preview["message"]), "change hands") {
+	if moves := preview["moves"].([]any); len(moves) < 6 || !strings.Contains(fmt.Sprint(preview["message"]), "partitions move") {
 		t.Errorf("%v", preview)
 	}
 	s.want(200, "POST", "/v2/ApplyClusterLayout", m{"version": 2})
@@ -389,7 +389,7 @@ func TestOtherCopies(t *testing.T) {
 	if o["before"].(m)["copies"] != 3.0 || fmt.Sprint(o["before"].(m)["mayBeAway"], o["after"].(m)["mayBeLost"]) != "map[nodes:1 zones:0] map[nodes:0 zones:0]" || o["mbit"] != 8.0 {
 		t.Errorf("%v", o)
 	}
-	if text := fmt.Sprint(p["message"]); !strings.Contains(text, "copies of everything: 1 instead of 3") || !strings.Contains(text, "then: what is on a disk is lost with it") {
+	if text := fmt.Sprint(p["message"]); !strings.Contains(text, "replication factor: 1 instead of 3") || !strings.Contains(text, "after:  a failed disk loses data") {
 		t.Errorf("%v", text)
 	}
 	s.want(200, "POST", "/v2/ApplyClusterLayout", m{"version": 2})

@@ -103,7 +103,7 @@ func TestAsGarage(t *testing.T) {
 		"layout": {
 			{request: "POST /v2/UpdateClusterLayout", body: `{"roles":[{"id":"` + stranger2 + `","zone":"pier","capacity":null,"tags":[]},{"id":"` + stranger + `","zone":"pier","capacity":5000,"tags":["x"]}]}`,
 				status: 200, part: `"stagedRoleChanges":[{"id":"` + stranger + `","zone":"pier","tags":["x"],"capacity":5000},{"id":"` + stranger2 + `","zone":"pier","tags":[],"capacity":null}]`},
-			{request: "POST /v2/PreviewClusterLayoutChanges", status: 200, part: `{"error":"nobody has heard of node ` + stranger},
+			{request: "POST /v2/PreviewClusterLayoutChanges", status: 200, part: `{"error":"unknown node ` + stranger},
 			{request: "POST /v2/UpdateClusterLayout", body: `{"roles":[{"id":"` + stranger + `","remove":true}]}`, status: 200, part: `"stagedRoleChanges":[{"id":"` + stranger2},
 			{request: "POST /v2/PreviewClusterLayoutChanges", status: 200, part: `"lowUsableCapacity":false`},
 			{request: "POST /v2/UpdateClusterLayout", body: `{"roles":[{"id":"` + stranger + `","remove":false}]}`, status: 400},

@@ -27,12 +27,12 @@ func TestMachinesAreRemovedWhenTheyMayBe(t *testing.T) {
 		want   string
 	}{
 		{m{"machine": "cellar"}, 400, "is this machine"},
-		{m{"machine": "attic"}, 409, "still stores what the cluster needs"},
+		{m{"machine": "attic"}, 409, "still stores data that the cluster needs"},
 		{m{"machine": "attic", "lost": true}, 409, "has the only copy of 256 of 256 parts"},
 		{m{"machine": "pi"}, 400, "2 machines are called"},
 		{m{"machine": "cc"}, 400, "2 machines are called"},
 		{m{"machine": "garage"}, 404, "no machine"},
-		{m{}, 400, "say which machine"},
+		{m{}, 400, "specify a machine"},
 		{m{"machine": "c"}, 200, `"unheard":["pi"]`},
 		{m{"machine": "cc33"}, 200, `"name":"pi"`}, // removal is idempotent
 		{m{"machine": "attic", "lost": true, "giveUp": true}, 200, `"onlyCopies":256`},

@@ -9,7 +9,7 @@ import (
 // ApplyConfig names the file of buckets and keys that a server applies at each start.
 type ApplyConfig struct {
 	File  string `env:"HANGAR_APPLY_FILE" desc:"YAML file of buckets, keys and policies that is applied at each start, before the server reports ready: see hangar apply"`
-	Prune bool   `env:"HANGAR_APPLY_PRUNE" envDefault:"false" desc:"Also remove the things that this file created and no longer has, as hangar apply --prune does"`
+	Prune bool   `env:"HANGAR_APPLY_PRUNE" envDefault:"false" desc:"Also remove the resources that this file created and no longer declares, as hangar apply --prune does"`
 
 	loaded *applyfile.File `env:"-"` // set by Validate; nil if File is empty
 }

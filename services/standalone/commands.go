@@ -63,7 +63,7 @@ func (c commands) Dev(ctx context.Context, o cli.DevOptions) error {
 	if bin == "" {
 		self, err := os.Executable()
 		if err != nil {
-			return fmt.Errorf("find the service binaries: %w; name their folder with --bin", err)
+			return fmt.Errorf("find the service binaries: %w; specify their directory with --bin", err)
 		}
 		bin = filepath.Dir(self)
 	}
@@ -83,19 +83,19 @@ type brokerConfig struct {
 	Token   string `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token that clients must present"`
 	TLSCert string `env:"HANGAR_NATS_CERT" desc:"File with the server's certificate; turns on TLS"`
 	TLSKey  string `env:"HANGAR_NATS_KEY" desc:"File with the key of that certificate"`
-	TLSCA   string `env:"HANGAR_NATS_CA" desc:"File with certificates: clients must present one signed by these"`
+	TLSCA   string `env:"HANGAR_NATS_CA" desc:"File with CA certificates; clients must present a certificate signed by one of them"`
 	Users   string `env:"HANGAR_NATS_USERS" desc:"File with users and their permissions, in the format of a NATS server's configuration: see hangar init"`
 
-	Name    string   `env:"HANGAR_NATS_NAME" desc:"Name of this server among those of its cluster; it must stay the same"`
+	Name    string   `env:"HANGAR_NATS_NAME" desc:"Unique name of this server in its NATS cluster; it must not change"`
 	Cluster string   `env:"HANGAR_NATS_CLUSTER" envDefault:"hangar" desc:"Name of the cluster of NATS servers, the same on all of them"`
-	Listen  string   `env:"HANGAR_NATS_CLUSTER_LISTEN" desc:"Address that the other NATS servers connect to; empty: this server is alone"`
+	Listen  string   `env:"HANGAR_NATS_CLUSTER_LISTEN" desc:"Address that the other NATS servers connect to; empty: no clustering"`
 	Routes  []string `env:"HANGAR_NATS_ROUTES" desc:"Addresses of the other NATS servers' HANGAR_NATS_CLUSTER_LISTEN, comma separated"`
-	Secret  string   `env:"HANGAR_NATS_CLUSTER_SECRET" file:"true" desc:"Secret that the NATS servers show each other"`
-	PeersCA string   `env:"HANGAR_NATS_CLUSTER_CA" desc:"File with certificates: turns on TLS between the NATS servers, which must present HANGAR_NATS_CERT signed by these"`
-	Quiet   bool     `env:"HANGAR_NATS_QUIET" envDefault:"true" desc:"Suppress the heartbeats on the links between NATS servers. false saves some CPU time where all servers are in one place"`
+	Secret  string   `env:"HANGAR_NATS_CLUSTER_SECRET" file:"true" desc:"Shared secret with which the NATS servers authenticate each other"`
+	PeersCA string   `env:"HANGAR_NATS_CLUSTER_CA" desc:"File with CA certificates; enables mutual TLS between the NATS servers, whose HANGAR_NATS_CERT must be signed by one of them"`
+	Quiet   bool     `env:"HANGAR_NATS_QUIET" envDefault:"true" desc:"Suppress the heartbeats on the links between NATS servers. false saves some CPU time if all servers are at one site"`
 
-	DoorAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Address at which machines connect that hangar join adds; empty: port 3901, or another one if that is taken. Nothing listens there before the first hangar invite. off: no machine joins through this server"`
-	DoorAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Where those machines find that address if a router translates it or it has a name: host:port, comma separated"`
+	DoorAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Listen address for machines added with hangar join, opened at the first hangar invite. Empty: port 3901, or a free port if that is in use. off: machines cannot join through this server"`
+	DoorAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Addresses advertised to joined machines, for NAT or a DNS name: host:port, comma separated"`
 
 	Telemetry telemetry.Config
 }
@@ -104,7 +104,7 @@ type brokerConfig struct {
 func (c *brokerConfig) Validate() error {
 	switch {
 	case c.Token != "" && c.Users != "":
-		return errors.New("HANGAR_NATS_TOKEN and HANGAR_NATS_USERS exclude each other")
+		return errors.New("HANGAR_NATS_TOKEN and HANGAR_NATS_USERS are mutually exclusive")
 	case c.Listen == "" && (len(c.Routes) > 0 || c.Secret != "" || c.PeersCA != ""):
 		return errors.New("HANGAR_NATS_ROUTES, HANGAR_NATS_CLUSTER_SECRET and HANGAR_NATS_CLUSTER_CA need HANGAR_NATS_CLUSTER_LISTEN")
 	case c.PeersCA != "" && c.TLSCert == "":
@@ -125,7 +125,7 @@ func (c *brokerConfig) checkUsers() error {
 		return fmt.Errorf("HANGAR_NATS_USERS: %w", err)
 	}
 	if broker.Outdated(b) {
-		return fmt.Errorf("HANGAR_NATS_USERS: %s is of an earlier version of Hangar: run `hangar init secrets --data` on the folder of secrets again, which keeps the passwords and writes this file anew, and see docs/operations/compose.md for how to upgrade", c.Users)
+		return fmt.Errorf("HANGAR_NATS_USERS: %s is from an earlier version of Hangar: run `hangar init secrets --data` on the secrets directory again, which keeps the passwords and regenerates this file, and see docs/operations/compose.md for how to upgrade", c.Users)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (c *brokerConfig) options(dir, listen string) natsd.Options {
 func (c commands) MetaRestore(from, to string, lastCopy bool) (string, error) {
 	restored, err := meta.Restore(from, to, lastCopy)
 	if fault.Is(err, fault.Precondition) {
-		return "", fmt.Errorf("%w; or say --last-copy if they are lost too", err)
+		return "", fmt.Errorf("%w; or pass --last-copy if they are lost too", err)
 	}
 	return restored.Node.String(), err
 }

@@ -39,14 +39,14 @@ func (c commands) ControlExport(ctx context.Context, at cli.ControlAt, file stri
 func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []string, force bool) (string, error) {
 	if len(files) == 0 {
 		if at.Dir == "" {
-			return "", errors.New("name the copies: every process with a data directory keeps one, " + process.ControlCopy)
+			return "", errors.New("specify the copies to restore: every process with a data directory keeps one, " + process.ControlCopy)
 		}
 		place, err := recovery.Find(at.Dir)
 		if err != nil {
 			return "", err
 		}
 		if files = place.Copies(); len(files) == 0 {
-			return "", fmt.Errorf("there is no copy of the control state in %s: name one", at.Dir)
+			return "", fmt.Errorf("there is no copy of the control state in %s: specify one", at.Dir)
 		}
 	}
 	file, _, err := control.Newest(files)
@@ -72,7 +72,7 @@ func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []
 		}
 		_, err = store.Restore(ctx, f, force)
 		if fault.Is(err, fault.AlreadyExists) {
-			return fmt.Errorf("%w: say --force --yes to do so", err)
+			return fmt.Errorf("%w: pass --force --yes to proceed", err)
 		}
 		return err
 	})
@@ -133,7 +133,7 @@ func openBroker(g *lifecycle.Group, dir string) (*natsd.Server, error) {
 		return nil, err
 	}
 	if membership.HostedElsewhere(dir) {
-		return nil, fmt.Errorf("%s is one of several machines that keep the control state together, or has it from them: a copy is in %s", dir, filepath.Join(dir, process.ControlCopy))
+		return nil, fmt.Errorf("%s belongs to a cluster of joined machines, which host the control state: a copy is in %s", dir, filepath.Join(dir, process.ControlCopy))
 	}
 	lock, err := datadir.Lock(dir, place.Use)
 	if err != nil {

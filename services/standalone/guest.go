@@ -131,7 +131,7 @@ func (s *guest) announce(welcome, notice string) error {
 	a = s.c.advertised(a)
 	fmt.Fprint(s.c.Out, "\nHangar is ready.\n\n")
 	if serves {
-		fmt.Fprintf(s.c.Out, "  S3 endpoint   %s\n  K2V endpoint  %s\n  Access keys   those of the cluster\n\n", a.S3Endpoint, cmp.Or(a.K2VEndpoint, "none"))
+		fmt.Fprintf(s.c.Out, "  S3 endpoint   %s\n  K2V endpoint  %s\n  Access keys   the same on every machine\n\n", a.S3Endpoint, cmp.Or(a.K2VEndpoint, "none"))
 	} else {
 		notice = ""
 	}

@@ -45,7 +45,7 @@ func (c *Config) validateHTTPS() error {
 	case c.localCA() == "":
 		return nil
 	case c.Gateway.TLSCert+c.Admin.TLSCert != "":
-		return errors.New("HANGAR_TLS_DOMAIN and HANGAR_TLS_LOCAL replace HANGAR_TLS_CERT and HANGAR_ADMIN_TLS_CERT: remove the one or the other")
+		return errors.New("HANGAR_TLS_DOMAIN and HANGAR_TLS_LOCAL replace HANGAR_TLS_CERT and HANGAR_ADMIN_TLS_CERT: set only one of the two kinds")
 	}
 	for _, name := range c.localNames() {
 		if !secrets.ValidName(name) {

@@ -56,11 +56,11 @@ func (c *Config) listen() (notice string) {
 	}
 	switch {
 	case old && len(closed) > 0:
-		return "Other machines can connect too, as before. To keep them out: " + strings.Join(closed, " ")
+		return "Other machines can connect too, as before. To allow only local connections: " + strings.Join(closed, " ")
 	case len(open) > 0 && len(reachable) > 0:
 		return "Other machines can connect to " + strings.Join(reachable, " and ") + ". To open more: " + strings.Join(open, " ")
 	case len(open) > 0:
-		return "Other machines cannot connect. To let them in: " + strings.Join(open, " ")
+		return "Other machines cannot connect. To allow them: " + strings.Join(open, " ")
 	}
 	return ""
 }

@@ -31,9 +31,9 @@ func TestWhoListensWhere(t *testing.T) {
 		want   string // S3, K2V and Admin API
 		notice string // the prefix of the notice; empty for no notice
 	}{
-		"new":                 {nil, nil, "127.0.0.1:3900 127.0.0.1:3904 127.0.0.1:3903", "Other machines cannot connect. To let them in: HANGAR_S3_ADDR=:3900 HANGAR_K2V_ADDR=:3904"},
+		"new":                 {nil, nil, "127.0.0.1:3900 127.0.0.1:3904 127.0.0.1:3903", "Other machines cannot connect. To allow them: HANGAR_S3_ADDR=:3900 HANGAR_K2V_ADDR=:3904"},
 		"new, the next start": {&datadir.Access{Loopback: true}, nil, "127.0.0.1:3900 127.0.0.1:3904 127.0.0.1:3903", "Other machines cannot connect."},
-		"from before":         {&datadir.Access{}, nil, ":3900 :3904 :3903", "Other machines can connect too, as before. To keep them out: HANGAR_S3_ADDR=127.0.0.1:3900"},
+		"from before":         {&datadir.Access{}, nil, ":3900 :3904 :3903", "Other machines can connect too, as before. To allow only local connections: HANGAR_S3_ADDR=127.0.0.1:3900"},
 		"explicitly open":     {nil, []string{"HANGAR_S3_ADDR=:3900", "HANGAR_K2V_ADDR=", "HANGAR_ADMIN_ADDR=:3903"}, ":3900  :3903", ""},
 		"explicitly closed":   {&datadir.Access{}, []string{"HANGAR_S3_ADDR=127.0.0.1:3900", "HANGAR_K2V_ADDR=", "HANGAR_ADMIN_ADDR=127.0.0.1:3903"}, "127.0.0.1:3900  127.0.0.1:3903", ""},
 		"S3 open, K2V closed": {nil, []string{"HANGAR_S3_ADDR=:3900"}, ":3900 127.0.0.1:3904 127.0.0.1:3903", "Other machines can connect to S3 and websites. To open more: HANGAR_K2V_ADDR=:3904"},

@@ -142,7 +142,7 @@ func (s *server) watchFolders(ctx context.Context, adm *admin.Service) error {
 		if err == nil {
 			seen = folders
 		} else if ctx.Err() == nil {
-			s.t.Logger.WarnContext(ctx, "new folders have not become buckets", "error", err)
+			s.t.Logger.WarnContext(ctx, "cannot create buckets for new directories", "error", err)
 			pause = afterFailure
 		}
 	}

@@ -55,20 +55,20 @@ type Config struct {
 
 	Region      string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
 	Consistency catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
-	Zone        string              `env:"HANGAR_ZONE" envDefault:"local" desc:"Name of the one zone of a new cluster"`
+	Zone        string              `env:"HANGAR_ZONE" envDefault:"local" desc:"Zone of this server in a new cluster"`
 	AccessKey   string              `env:"HANGAR_DEFAULT_ACCESS_KEY" desc:"Access key to create if it does not exist; empty: the first start creates one with a random id"`
-	SecretKey   string              `env:"HANGAR_DEFAULT_SECRET_KEY" file:"true" desc:"Secret key of that access key. If you change it, the new one counts from the next start on, unless the key was renewed"`
+	SecretKey   string              `env:"HANGAR_DEFAULT_SECRET_KEY" file:"true" desc:"Secret key for HANGAR_DEFAULT_ACCESS_KEY. A change takes effect at the next start, unless the key has been rotated"`
 	Bucket      string              `env:"HANGAR_DEFAULT_BUCKET" desc:"Bucket to create if it does not exist"`
-	NewStore    bool                `env:"HANGAR_NEW_STORE" envDefault:"true" desc:"Begin a new store if the data directory holds none. false: refuse to, because there is one, and its disk may not be mounted"`
+	NewStore    bool                `env:"HANGAR_NEW_STORE" envDefault:"true" desc:"Create a new store if the data directory has none. Set it to false to refuse to start when the disk is not mounted"`
 	NATSListen  string              `env:"HANGAR_NATS_LISTEN" desc:"Address on which the built-in NATS server accepts connections; empty: it accepts none"`
-	NATSToken   string              `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token for these connections; required with HANGAR_NATS_LISTEN"`
+	NATSToken   string              `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token that NATS clients must present; required with HANGAR_NATS_LISTEN"`
 
-	ClusterAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Address at which the other machines of a cluster connect; empty: port 3901, or another one if that is taken. Nothing listens there before the first hangar invite"`
-	ClusterAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Where the other machines find that address if a router translates it or it has a name: host:port, comma separated"`
-	ClusterPeers    []string `env:"HANGAR_CLUSTER_PEERS" desc:"Further addresses at which to look for the other machines, for a machine that was moved and finds none of them: host:port, comma separated"`
+	ClusterAddr     string   `env:"HANGAR_CLUSTER_ADDR" desc:"Listen address for the other machines of a cluster, opened at the first hangar invite; empty: port 3901, or a free port if that is in use"`
+	ClusterAnnounce []string `env:"HANGAR_CLUSTER_ANNOUNCE" desc:"Addresses advertised to the other machines, for NAT or a DNS name: host:port, comma separated"`
+	ClusterPeers    []string `env:"HANGAR_CLUSTER_PEERS" desc:"Additional addresses of the other machines, in case their known addresses are unreachable: host:port, comma separated"`
 
-	LogLevel  string `env:"HANGAR_LOG_LEVEL" envDefault:"WARN" desc:"Least level that is logged: DEBUG, INFO, WARN or ERROR"`
-	LogFormat string `env:"HANGAR_LOG_FORMAT" envDefault:"text" desc:"Format of the log: text or json"`
+	LogLevel  string `env:"HANGAR_LOG_LEVEL" envDefault:"WARN" desc:"Minimum log level: DEBUG, INFO, WARN or ERROR"`
+	LogFormat string `env:"HANGAR_LOG_FORMAT" envDefault:"text" desc:"Log format: text or json"`
 	OpsAddr   string `env:"HANGAR_OPS_ADDR" desc:"Additional address for /health and /metrics, and for profiles if HANGAR_PPROF is set"`
 	Pprof     bool   `env:"HANGAR_PPROF" envDefault:"false" desc:"Serve Go profiles at /debug/pprof/ on HANGAR_OPS_ADDR"`
 
@@ -122,10 +122,10 @@ func Run(ctx context.Context, c Config) (ended error) {
 	notice = strings.TrimSpace(https + "\n\n" + notice)
 	if membership.IsGuest(c.Dir) {
 		if c.Backup.To != "" {
-			return errors.New("HANGAR_BACKUP_TO: this machine has no Admin API: run hangar autobackup against the cluster's")
+			return errors.New("HANGAR_BACKUP_TO: this machine has no Admin API: run hangar autobackup against another machine")
 		}
 		if c.Apply.File != "" {
-			return errors.New("HANGAR_APPLY_FILE: this machine has no Admin API: run hangar apply against the cluster's")
+			return errors.New("HANGAR_APPLY_FILE: this machine has no Admin API: run hangar apply against another machine")
 		}
 		return lifecycle.Run(ctx, func(g *lifecycle.Group) error { return c.startGuest(g, notice) })
 	}
@@ -152,9 +152,9 @@ func (c *Config) prepare(ctx context.Context) error {
 	}
 	switch {
 	case (c.AccessKey == "") != (c.SecretKey == ""):
-		return errors.New("HANGAR_DEFAULT_ACCESS_KEY and HANGAR_DEFAULT_SECRET_KEY go together: set both or none")
+		return errors.New("HANGAR_DEFAULT_ACCESS_KEY and HANGAR_DEFAULT_SECRET_KEY must be set together")
 	case c.NATSListen != "" && c.NATSToken == "":
-		return errors.New("HANGAR_NATS_LISTEN opens the cluster's inside to the network: set HANGAR_NATS_TOKEN too")
+		return errors.New("HANGAR_NATS_LISTEN exposes internal cluster traffic to the network: set HANGAR_NATS_TOKEN too")
 	}
 	if err := cmp.Or(c.validateBirth(), c.validateHTTPS()); err != nil {
 		return err
@@ -168,11 +168,11 @@ func (c *Config) prepare(ctx context.Context) error {
 		case a.addr == "", a.name == "HANGAR_WEB_ADDR" && port == gateway.UsualWebPort: // which several servers leave to the first
 			continue
 		case err != nil:
-			return fmt.Errorf("%s: %q is no address: want such as 127.0.0.1:3900, or :3900 to let other machines connect", a.name, a.addr)
+			return fmt.Errorf("%s: %q is not an address: use a value such as 127.0.0.1:3900, or :3900 to let other machines connect", a.name, a.addr)
 		}
 		l, err := new(net.ListenConfig).Listen(ctx, "tcp", a.addr)
 		if neterr.IsAddrInUse(err) {
-			return fmt.Errorf("%s: another program listens at %s: is Hangar running already? Stop that, or set another address", a.name, a.addr)
+			return fmt.Errorf("%s: address %s is in use: is Hangar running already? Stop the other process, or set another address", a.name, a.addr)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.name, err)
@@ -184,7 +184,7 @@ func (c *Config) prepare(ctx context.Context) error {
 		return errors.New(control.Reason(err))
 	}
 	if _, err := recovery.Find(c.Dir); err != nil && !c.NewStore && c.Invited == nil {
-		return fmt.Errorf("%s holds no store, and HANGAR_NEW_STORE=false says that there is one: is its disk mounted?", c.Dir)
+		return fmt.Errorf("%s holds no store, and HANGAR_NEW_STORE=false forbids creating one: is its disk mounted?", c.Dir)
 	}
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return fmt.Errorf("data directory: %w", err)
@@ -263,7 +263,7 @@ type server struct {
 func (c *Config) telemetry() (telemetry.Config, error) {
 	tc := telemetry.Config{LogFormat: c.LogFormat, OpsAddr: c.OpsAddr, Pprof: c.Pprof}
 	if err := tc.LogLevel.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return tc, fmt.Errorf("HANGAR_LOG_LEVEL: %q is none of DEBUG, INFO, WARN, ERROR", c.LogLevel)
+		return tc, fmt.Errorf("HANGAR_LOG_LEVEL: %q is not one of DEBUG, INFO, WARN, ERROR", c.LogLevel)
 	}
 	return tc, nil
 }
@@ -373,7 +373,7 @@ func (s *server) deleted(made admin.Bootstrapped) (notices []string) {
 		notices = append(notices, birth.KeyDeleted(s.c.AccessKey))
 	}
 	if made.BucketDeleted {
-		notices = append(notices, fmt.Sprintf("Bucket %s was deleted and stays so. To have it again: hangar bucket create %s", s.c.Bucket, s.c.Bucket))
+		notices = append(notices, fmt.Sprintf("Bucket %s was deleted and is not recreated. To recreate it: hangar bucket create %s", s.c.Bucket, s.c.Bucket))
 	}
 	return notices
 }
@@ -397,11 +397,11 @@ func (s *server) away() (notices []string, err error) {
 		switch {
 		case !s.member.Runs(x.service) || len(x.ring.Nodes) == 0 || slices.Contains(x.ring.Nodes, node):
 		case replaces(x.dir, x.ring):
-			notices = append(notices, fmt.Sprintf("%s was an old or damaged copy. The other machines refill it: see hangar layout watch", x.dir))
+			notices = append(notices, fmt.Sprintf("%s was an outdated or corrupt copy. The other machines are refilling it: see hangar layout watch", x.dir))
 		case staged != nil && slices.ContainsFunc(staged.Changes, func(c catalog.RoleChange) bool { return c.Node == node && c.Role != nil }):
 			notices = append(notices, fmt.Sprintf("%s stores nothing until its role is applied: see hangar layout preview", x.dir))
 		default:
-			notices = append(notices, fmt.Sprintf("%s holds nothing that is stored: if you lost its disk or it is not mounted, most requests fail. See hangar status", x.dir))
+			notices = append(notices, fmt.Sprintf("%s has none of the stored data: if you lost its disk or it is not mounted, most requests fail. See hangar status", x.dir))
 		}
 	}
 	return notices, nil
@@ -430,14 +430,14 @@ func (s *server) announce(a datadir.Access, first bool, notices ...string) {
 	}
 	key := a.AccessKey
 	if key == "" {
-		key, secret = "none kept here", "none kept here: hangar key create makes another"
+		key, secret = "not stored here", "not stored here: create a key with hangar key create"
 	}
 	ready := "Hangar is ready."
 	if s.lacking {
 		ready = "Hangar has started."
 	}
 	if err := s.refusal(); err != nil {
-		ready = fmt.Sprintf("Hangar is ready to be read, but refuses writes: %s.", err)
+		ready = fmt.Sprintf("Hangar is ready for reads, but refuses writes: %s.", err)
 	}
 	fmt.Fprintf(w, "\n%s\n\n  S3 endpoint   %s\n  K2V endpoint  %s\n  Region        %s\n  Access key    %s\n  Secret key    %s\n  Admin API     %s (token in %s)\n  Console       %s\n\n",
 		ready, cmp.Or(a.S3Endpoint, "none"), cmp.Or(a.K2VEndpoint, "none"), a.Region, key, secret, a.AdminEndpoint, filepath.Join(s.c.Dir, datadir.AccessFile), s.consoleLink(a.AdminEndpoint, w))
@@ -469,7 +469,7 @@ func (s *server) consoleLink(endpoint string, w io.Writer) string {
 	if s.consolePath == nil || !isTerminal(w) {
 		return endpoint + "/console/"
 	}
-	return endpoint + s.consolePath() + "  (signs in once)"
+	return endpoint + s.consolePath() + "  (one-time sign-in link)"
 }
 
 func isTerminal(w io.Writer) bool {

@@ -91,7 +91,7 @@ func (s *server) servePartitioned(storage, management func() error, finish func(
 		return err
 	}
 	if s.startup.StaleReads {
-		fmt.Fprintln(s.c.Out, "The other machines do not answer. Buckets with stale reads can be read meanwhile.")
+		fmt.Fprintln(s.c.Out, "The other machines do not respond. Buckets with stale reads can be read meanwhile.")
 	}
 	s.g.Go("start", func(ctx context.Context) error {
 		if err := s.member.AwaitControl(ctx); err != nil {

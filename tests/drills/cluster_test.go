@@ -160,7 +160,7 @@ func (c *cluster) lostRows() {
 	})
 	c.hold("a metadata node is away")
 	c.awaitPlace("meta-2", "has lost its rows", before)
-	if exit, err := twin.Wait(time.Minute); err != nil || exit != 1 || !strings.Contains(twin.Output(), "runs already") {
+	if exit, err := twin.Wait(time.Minute); err != nil || exit != 1 || !strings.Contains(twin.Output(), "is already running") {
 		c.t.Errorf("the twin: exit %d, %v\n%s", exit, err, twin.Output())
 	}
 }

@@ -133,16 +133,16 @@ func TestJoinSeparateProcesses(t *testing.T) {
 
 	line := attic.join(office)
 	attic.start(nil, line...)
-	kiosk.refused("another machine in already", line...)
+	kiosk.refused("already used by another machine", line...)
 	kiosk.start(nil, append(kiosk.join(office), "--services", "gateway")...)
-	attic.refused("type the command where hangar invite was typed", "status")
+	attic.refused("run the command where you ran hangar invite", "status")
 	office.must("layout", "config", "--copies", "2")
 	office.must("layout", "apply", "--yes", "--wait")
 	eventually(ctx, t, "the health check of the image", func() error {
 		_, err := attic.command("health", "http://127.0.0.1:3903/health")
 		return err
 	})
-	office.says(ctx, "data that others have too", 1, "machine", "list")
+	office.says(ctx, "replicated data", 1, "machine", "list")
 	all.add(ctx, kiosk, "at the kiosk", 2<<20)
 	all.check(ctx, attic)
 	c.keptToRights(attic, kiosk)
@@ -154,7 +154,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	kiosk.run.Kill()
 	eventually(ctx, t, "the kiosk is locked out", func() error {
 		out, err := office.command("machine", "remove", "kiosk", "--lost", "--yes")
-		if err != nil || !strings.Contains(out, "Not reached: nats-1") {
+		if err != nil || !strings.Contains(out, "Unreachable: nats-1") {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
 		return nil
@@ -187,13 +187,13 @@ func TestGuestsOfOneService(t *testing.T) {
 	content.start(nil, append(content.join(office), "--services", "blocks")...)
 	office.must("layout", "config", "--copies", "2")
 	office.must("layout", "apply", "--yes", "--wait")
-	office.says(ctx, "data that others have too", 2, "machine", "list")
+	office.says(ctx, "replicated data", 2, "machine", "list")
 	all.add(ctx, office, "on both", 2<<20)
 	c.keptToRights(rows, content)
 
 	rows.run.Stop()
 	content.run.Stop()
-	rows.refused("other --services or --witness", append(rows.join(office), "--services", "gateway")...)
+	rows.refused("different --services or --witness", append(rows.join(office), "--services", "gateway")...)
 	c.nats[0].run.Kill()
 	if err := os.RemoveAll(filepath.Join(c.nats[0].dir, "door")); err != nil {
 		t.Fatal(err)
@@ -224,7 +224,7 @@ func TestAWitnessJoinsSeparateProcesses(t *testing.T) {
 	all.add(ctx, office, "before", 3<<20)
 	attic.start(nil, attic.join(office)...)
 	small.start(nil, append(small.join(office), "--witness")...)
-	office.says(ctx, "2 and a witness (3 of metadata) instead of 1", 1, "layout", "preview")
+	office.says(ctx, "2 and a witness (3 for metadata) instead of 1", 1, "layout", "preview")
 	office.must("layout", "apply", "--yes", "--wait")
 	attic.run.Kill()
 	all.add(ctx, office, "without the attic", 2<<20)

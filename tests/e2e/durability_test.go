@@ -180,7 +180,7 @@ func fullShows(t *testing.T, s *harness.Server) {
 		s.AdminCall("GET", "/v2/GetClusterHealth", nil, &h)
 		said = fmt.Sprintf("%s: %s; %+v", resp.Status, b, h)
 		if resp.StatusCode == http.StatusOK && bytes.HasPrefix(b, []byte("Hangar serves reads and refuses writes\n")) && h.Status == "unavailable" && strings.Contains(said, "MiB") &&
-			strings.Contains(fmt.Sprint(h.Reasons), "takes no writes") {
+			strings.Contains(fmt.Sprint(h.Reasons), "refuses writes") {
 			return
 		}
 	}

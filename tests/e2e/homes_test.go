@@ -88,7 +88,7 @@ func (h *home) awaitControlHosts(ctx context.Context, n int) {
 	h.t.Helper()
 	h.says(ctx, "buckets, keys and layout", n, "machine", "list")
 	eventually(ctx, h.t, "the control state is copied", func() error {
-		if out, _ := h.command("status"); !strings.Contains(out, "KEEPS") && n > 1 || strings.Contains(out, "still being copied") {
+		if out, _ := h.command("status"); !strings.Contains(out, "STORES") && n > 1 || strings.Contains(out, "still being copied") {
 			return errors.New(out)
 		}
 		return nil
@@ -142,9 +142,9 @@ func TestHomesByOneLineEach(t *testing.T) {
 		t.Fatal(err)
 	}
 	for what, wrong := range map[string]struct{ line, dir, want string }{
-		"a used invitation":     {line[1], c.dir, "let another machine in already"},
+		"a used invitation":     {line[1], c.dir, "was already used by another machine"},
 		"a mistyped one":        {line[1][:len(line[1])-3], c.dir, "mistyped"},
-		"a folder with a store": {line[1], full, "holds a store of its own"},
+		"a folder with a store": {line[1], full, "already contains a store"},
 	} {
 		t.Log(what)
 		(&home{Host: c.Host, t: t, dir: wrong.dir}).refused(wrong.want, "join", wrong.line)
@@ -166,7 +166,7 @@ func TestHomesByOneLineEach(t *testing.T) {
 	cmd := exec.Command(harness.Bin(t, "hangar"), append(line, "--data", c.dir)...)
 	cmd.Env = []string{}
 	c.launch(cmd)
-	c.await("not reached yet")
+	c.await("Cannot reach the inviting machine yet")
 	a.start(nil, "server")
 	c.await("Ctrl-C stops it.")
 	same("there are three", a, b, c)

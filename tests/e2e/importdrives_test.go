@@ -72,7 +72,7 @@ func importDrives(t *testing.T, program string, drives int, lost []int) {
 	// If one object is too corrupt for erasure coding to repair, all other objects are still
 	// imported.
 	spoil(t, dir, plain)
-	if all := copyAll(6, "a block is damaged"); all[0].Failed != 1 || all[1].Failed != 0 {
+	if all := copyAll(6, "a block is corrupt"); all[0].Failed != 1 || all[1].Failed != 0 {
 		t.Errorf("with one object damaged: %+v", all)
 	}
 	spoil(t, dir, plain)

@@ -115,7 +115,7 @@ func TestImportSaysWhatIsWrong(t *testing.T) {
 	}{
 		{failed, []string{s.S3, "no-such-bucket", "--s3", s.S3}, "hangar: bucket no-such-bucket: the source has no such bucket\n"},
 		{usage, []string{s.S3, "--parallel", "-3"}, "--parallel cannot be less than 1"},
-		{usage, []string{"ftp://old"}, `"ftp://old" is no URL such as http://old:9000`},
+		{usage, []string{"ftp://old"}, `"ftp://old" is not a URL such as http://old:9000`},
 	} {
 		if out := hangarOn(t, s, c.exit, append([]string{"import"}, c.args...)...); !strings.Contains(out, c.want) {
 			t.Errorf("hangar import %v says\n%s\nwant %s", c.args, out, c.want)

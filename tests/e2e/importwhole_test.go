@@ -87,7 +87,7 @@ func TestImportAsksForVersions(t *testing.T) {
 
 	refuse.Store(http.StatusServiceUnavailable)
 	out := hangarOn(t, to, 1, "import", source, bucket, "--s3", to.S3)
-	if !strings.Contains(out, "the source does not tell old versions") {
+	if !strings.Contains(out, "the source does not report old versions") {
 		t.Errorf("a busy source: %s", out)
 	}
 	refuse.Store(http.StatusForbidden)

@@ -51,24 +51,24 @@ func TestWrongInvitations(t *testing.T) {
 	a.found("HANGAR_TEST_CLOCK_FILE=" + clock)
 	old := b.join(a)
 	rewrite(t, clock, "65m")
-	b.refused("this invitation ended 5m", old...)
+	b.refused("this invitation expired 5m", old...)
 	b.refused("mistyped", "join", strings.ToLower(old[1]))
-	b.refused(`no service "gatewy"`, append(b.join(a), "--services", "gatewy")...)
-	b.refused("repeat the hangar join", "server")
+	b.refused(`unknown service "gatewy"`, append(b.join(a), "--services", "gatewy")...)
+	b.refused("repeat hangar join", "server")
 
 	line := b.join(a)
 	b.start([]string{"HANGAR_TEST_CLOCK_OFFSET=-87600h"}, append(line, "--services", "gateway")...) // a machine without a real-time clock
-	other.refused("another machine in already", line...)
+	other.refused("already used by another machine", line...)
 	if out := a.must("layout", "show"); strings.Contains(out, "Staged") {
 		t.Errorf("a gateway is given a role:\n%s", out)
 	}
 	b.run.Stop()
-	b.refused("other --services or --witness", append(line, "--witness")...)
+	b.refused("different --services or --witness", append(line, "--witness")...)
 	if err := os.RemoveAll(other.dir); err != nil {
 		t.Fatal(err)
 	}
 	other.found()
-	b.refused("belongs to another cluster", b.join(other)...)
+	b.refused("belongs to a different cluster", b.join(other)...)
 
 	rewrite(t, clock, "0s")
 	b.start(nil, "server")

@@ -206,7 +206,7 @@ func TestK2VCommandSaysWhereItLooked(t *testing.T) {
 		says string
 	}{
 		{nil, 4, "hangar key create"},
-		{[]string{"AWS_ACCESS_KEY_ID=x"}, 2, "half of an S3 key"},
+		{[]string{"AWS_ACCESS_KEY_ID=x"}, 2, "incomplete S3 credentials"},
 		{[]string{"AWS_ACCESS_KEY_ID=x", "AWS_SECRET_ACCESS_KEY=y", "HANGAR_K2V_ENDPOINT=" + harness.FreeAddr(t)}, 3, "cannot reach K2V at http://127.0.0.1:"},
 	} {
 		cmd := hangarK2V(t.Context(), t, s, "get", "b", "p", "s")

@@ -100,7 +100,7 @@ func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 	p.join("attic")
 	p.shows("Nothing is stored on attic yet")
 	operate(t, p.server.Admin, "layout", "apply", "--yes", "--wait")
-	p.shows("No machine may fail: the store stops without")
+	p.shows("No machine may fail: the cluster is unavailable without")
 	p.checkWidths("machines")
 
 	p.remove("attic", false)

@@ -55,7 +55,7 @@ func TestInMinIOsPlace(t *testing.T) {
 	if resp.Request.URL.Path != "/console/" || resp.StatusCode != http.StatusOK {
 		t.Errorf("the console: %s, %s", resp.Request.URL, resp.Status)
 	}
-	if out := p.Output(); !strings.Contains(out, "Without effect in Hangar: MINIO_UPDATE") {
+	if out := p.Output(); !strings.Contains(out, "Ignored by Hangar: MINIO_UPDATE") {
 		t.Errorf("the log does not name what means nothing:\n%s", out)
 	}
 	p.Stop()

@@ -262,7 +262,7 @@ func namesWhatCannotBeCopied(t *testing.T, from, to *side) {
 	if status.Refused != 2 || to.keys() != "usual" {
 		t.Errorf("%+v, and the target has %s", status, to.keys())
 	}
-	for _, text := range []string{"SSE-C", "Object Lock", "Encrypted objects are opened"} {
+	for _, text := range []string{"SSE-C", "Object Lock", "Encrypted objects are decrypted"} {
 		from.says(text, "status")
 	}
 	if out, err := from.try(aws.Credentials{}, "compare"); err == nil || !strings.Contains(out, "2 changes could not be copied") {
@@ -389,6 +389,6 @@ func TestReplicationOutlivesProcesses(t *testing.T) {
 			t.Errorf("the target lacks version %s, which was acknowledged", id)
 		}
 	}
-	from.says("mended", "compare") // a write through a killed gateway may become visible only now
+	from.says("repaired", "compare") // a write through a killed gateway may become visible only now
 	from.agree(to, true, "after the kills")
 }

@@ -93,7 +93,7 @@ func TestBadStartsEndWithOneClearLine(t *testing.T) {
 		"same directory": {running.Dir, free(), "use"},
 		"busy port":      {t.TempDir(), append(free(), "HANGAR_S3_ADDR="+busy.Addr().String()), busy.Addr().String()},
 		"busy site":      {t.TempDir(), append(free(), "HANGAR_WEB_ADDR="+busy.Addr().String()), "HANGAR_WEB_ADDR"},
-		"port alone":     {t.TempDir(), append(free(), "HANGAR_S3_ADDR=3900"), "is no address"},
+		"port alone":     {t.TempDir(), append(free(), "HANGAR_S3_ADDR=3900"), "is not an address"},
 		"not a folder":   {filepath.Join(file, "data"), free(), "file"},
 		"read-only":      {"/proc/hangar", free(), "/proc/hangar"},
 		"wrong variable": {t.TempDir(), append(free(), "HANGAR_REPLICATION_FACTOR=many"), "HANGAR_REPLICATION_FACTOR"},
@@ -136,7 +136,7 @@ func TestBadStartsEndWithOneClearLine(t *testing.T) {
 func TestStartWithoutAFolder(t *testing.T) {
 	t.Parallel()
 	s := harness.Start(t)
-	if out := s.Output(); strings.Contains(out, "holds nothing") {
+	if out := s.Output(); strings.Contains(out, "has none of the stored data") {
 		t.Errorf("the first start printed\n%s", out)
 	}
 	s.Stop()
@@ -144,7 +144,7 @@ func TestStartWithoutAFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.RestartFailing()
-	want := filepath.Join(s.Dir, "meta") + " holds nothing"
+	want := filepath.Join(s.Dir, "meta") + " has none of the stored data"
 	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(s.Output(), want); time.Sleep(10 * time.Millisecond) { // output of another process
 		if time.Now().After(deadline) {
 			t.Fatalf("a start without its metadata does not print %q:\n%s", want, s.Output())

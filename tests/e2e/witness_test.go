@@ -96,7 +96,7 @@ func twoHomes(ctx context.Context, t *testing.T, net *netns.Network) (a, b, w *h
 	w.disk("8g")
 	w.start(eager, append(w.join(a), "--witness")...)
 	a.awaitControlHosts(ctx, 3)
-	a.says(ctx, "2 and a witness (3 of metadata) instead of 1", 1, "layout", "preview")
+	a.says(ctx, "2 and a witness (3 for metadata) instead of 1", 1, "layout", "preview")
 	a.must("layout", "apply", "--yes", "--wait")
 	return a, b, w, all
 }
@@ -184,7 +184,7 @@ func TestAFullWitness(t *testing.T) {
 	w.run.Stop()
 	w.start([]string{"HANGAR_BLOCKS_RESERVE_MIB=1000000000"}, "server") // a reserve larger than any disk
 	all.add(ctx, a, "both homes are there", 2<<20)
-	a.says(ctx, "takes no writes", 1, "health")
+	a.says(ctx, "refuses writes", 1, "health")
 
 	b.run.Kill()
 	all.add(ctx, a, "tiny", 500)

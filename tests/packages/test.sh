@@ -97,7 +97,7 @@ inside bash -c 'man=/usr/share/man/man1/hangar.1.gz; [ -s "$man" ] || [ -s "${ma
 say 'Started and used'
 inside systemctl enable --quiet --now hangar
 healthy
-inside journalctl --no-pager -o cat -u hangar | grep 'To let them in' || die 'it does not say how to open it'
+inside journalctl --no-pager -o cat -u hangar | grep 'To allow them' || die 'it does not say how to open it'
 [ "$(listens)" = '127.0.0.1:3900 127.0.0.1:3902 127.0.0.1:3903 127.0.0.1:3904' ] || die "it listens on $(listens)"
 [ "$(inside stat -c %U "/proc/$(inside systemctl show --value -p MainPID hangar)")" = hangar ] || die 'it does not run as its own user'
 client copy "$work/files" hangar:first-bucket/files
@@ -131,7 +131,7 @@ healthy
 client check --download "$work/files" hangar:old-bucket/files
 client copy "$work/files" hangar:old-bucket/more
 [ "$(listens)" = '*:3900 *:3902 *:3903 *:3904' ] || die "it listens on $(listens), not as before"
-inside journalctl --no-pager -o cat -u hangar | grep 'To keep them out' || die 'it does not say how to close it'
+inside journalctl --no-pager -o cat -u hangar | grep 'To allow only local connections' || die 'it does not say how to close it'
 
 say 'Joined to another machine by one line'
 inside systemctl disable --quiet --now hangar

@@ -162,7 +162,7 @@ func (c *Cluster) complete() error {
 		}
 	}
 	if c.Witness && c.Copies%2 == 1 {
-		return fault.New(fault.Invalid, "a witness needs an even number of copies, not %d", c.Copies)
+		return fault.New(fault.Invalid, "a witness needs an even replication factor, not %d", c.Copies)
 	}
 	if c.PartitionBits == 0 {
 		c.PartitionBits = layout.BitsFor(len(c.Nodes))
@@ -174,7 +174,7 @@ func (c *Cluster) complete() error {
 	a.Bandwidth = cmp.Or(a.Bandwidth, Usual.Bandwidth)
 	a.ObjectBytes = cmp.Or(a.ObjectBytes, Usual.ObjectBytes)
 	if !(a.DiskFailures > 0 && a.DiskFailures <= 1) || !(a.ZoneFailures > 0 && a.ZoneFailures <= 1) || a.Attention < 0 || a.Bandwidth < 1 || a.ObjectBytes < 1 || a.Objects < 0 {
-		return fault.New(fault.Invalid, "an assumption is out of range: shares are above 0 and at most 1, times and sizes positive")
+		return fault.New(fault.Invalid, "an assumption is out of range: fractions must be above 0 and at most 1, and times and sizes must be positive")
 	}
 	return nil
 }

@@ -4,17 +4,17 @@ package plan
 type Summary struct {
 	Copies               int           `json:"copies"`
 	UsableBytes          int64         `json:"usableBytes"`
-	Objects              int64         `json:"objects" jsonschema:"how many of the average size fit in"`
+	Objects              int64         `json:"objects" jsonschema:"number of objects of average size that fit"`
 	Nodes                []NodeSummary `json:"nodes"`
-	MayBeAway            Tolerance     `json:"mayBeAway" jsonschema:"how much may be missing while everything is read and written as ever"`
-	MayBeLost            Tolerance     `json:"mayBeLost" jsonschema:"how much may be gone for good without an object being lost"`
+	MayBeAway            Tolerance     `json:"mayBeAway" jsonschema:"nodes and zones that may be offline without affecting reads or writes"`
+	MayBeLost            Tolerance     `json:"mayBeLost" jsonschema:"nodes and zones that may be lost permanently without losing an object"`
 	ObjectLossPerYear    float64       `json:"objectLossPerYear" jsonschema:"chance that a given object is lost within a year"`
 	AnyObjectLossPerYear float64       `json:"anyObjectLossPerYear"`
-	RepairSeconds        int64         `json:"repairSeconds" jsonschema:"until a full disk that was replaced has its copies again"`
+	RepairSeconds        int64         `json:"repairSeconds" jsonschema:"time to rebuild a full disk after its replacement"`
 	Needs                NeedsSummary  `json:"needs"`
 	Growth               GrowthSummary `json:"growth"`
-	Choices              []Choice      `json:"choices" jsonschema:"what would fit in with other numbers of copies"`
-	Witness              *Witness      `json:"witness,omitempty" jsonschema:"what a small further machine does, or would do, for an even number of copies"`
+	Choices              []Choice      `json:"choices" jsonschema:"usable capacity with other replication factors"`
+	Witness              *Witness      `json:"witness,omitempty" jsonschema:"effect of a witness, for an even replication factor"`
 	Assumed              Assumed       `json:"assumed"`
 }
 
@@ -22,18 +22,18 @@ type Summary struct {
 type NeedsSummary struct {
 	Objects       int64   `json:"objects" jsonschema:"in the whole cluster"`
 	MemoryBytes   int64   `json:"memoryBytes"`
-	MetadataBytes int64   `json:"metadataBytes" jsonschema:"on its disks"`
-	Cores         float64 `json:"cores" jsonschema:"kept busy while the line is full"`
+	MetadataBytes int64   `json:"metadataBytes" jsonschema:"disk space for metadata"`
+	Cores         float64 `json:"cores" jsonschema:"CPU cores needed to saturate the network link"`
 }
 
 // GrowthSummary describes the effect of adding a node like the cluster's last node, in the best
 // zone.
 type GrowthSummary struct {
 	NodeBytes   int64   `json:"nodeBytes"`
-	Zone        string  `json:"zone" jsonschema:"empty where places do not matter"`
-	NewZone     bool    `json:"newZone" jsonschema:"a place that has no node yet"`
+	Zone        string  `json:"zone" jsonschema:"empty if the zone makes no difference"`
+	NewZone     bool    `json:"newZone" jsonschema:"whether the zone has no node yet"`
 	UsableBytes int64   `json:"usableBytes"`
-	MovedBytes  int64   `json:"movedBytes" jsonschema:"if all is full by then"`
+	MovedBytes  int64   `json:"movedBytes" jsonschema:"data to rebalance if the cluster is full"`
 	Seconds     int64   `json:"seconds"`
 	ObjectLoss  float64 `json:"objectLossPerYear"`
 }
@@ -41,7 +41,7 @@ type GrowthSummary struct {
 // Assumed lists the assumptions behind a Summary.
 type Assumed struct {
 	DiskFailures     float64 `json:"diskFailures" jsonschema:"share of disks that fail in a year"`
-	ZoneFailures     float64 `json:"zoneFailures" jsonschema:"share of places that are lost in a year"`
+	ZoneFailures     float64 `json:"zoneFailures" jsonschema:"fraction of zones that are lost per year"`
 	AttentionSeconds int64   `json:"attentionSeconds" jsonschema:"until somebody has replaced a dead disk"`
 	Mbit             float64 `json:"mbit"`
 	ObjectBytes      int64   `json:"objectBytes"`
@@ -52,8 +52,8 @@ type NodeSummary struct {
 	Name          string `json:"name"`
 	Zone          string `json:"zone,omitempty"`
 	CapacityBytes int64  `json:"capacityBytes"`
-	UsedBytes     int64  `json:"usedBytes" jsonschema:"how much of it is full when the cluster is"`
-	Limits        bool   `json:"limits" jsonschema:"the cluster would hold more if this node were larger"`
+	UsedBytes     int64  `json:"usedBytes" jsonschema:"space used on this node when the cluster is full"`
+	Limits        bool   `json:"limits" jsonschema:"whether this node limits the capacity of the cluster"`
 }
 
 // Summary returns the forecast for c in its JSON form, including growth and alternative replication

@@ -8,9 +8,9 @@ type Witness struct {
 	// Planned is set if the planned cluster includes the witness node. If Planned is false, the
 	// witness is only a suggestion.
 	Planned bool      `json:"planned"`
-	Away    Tolerance `json:"mayBeAway" jsonschema:"how much may be missing with the witness, while everything is read and written"`
+	Away    Tolerance `json:"mayBeAway" jsonschema:"nodes and zones that may be offline with a witness, without affecting reads or writes"`
 	// Bytes is the disk space that the witness needs before it can store any block.
-	Bytes int64 `json:"bytes" jsonschema:"disk for the metadata of all objects; further room takes what is written while a node is away"`
+	Bytes int64 `json:"bytes" jsonschema:"disk space for the metadata of all objects; writes need additional space while a node is offline"`
 }
 
 const (

@@ -17,8 +17,8 @@ import (
 
 // Config is what an operator may set; see package config.
 type Config struct {
-	LogLevel   slog.Level `env:"HANGAR_LOG_LEVEL" envDefault:"INFO" desc:"Least level that is logged: DEBUG, INFO, WARN or ERROR"`
-	LogFormat  string     `env:"HANGAR_LOG_FORMAT" envDefault:"text" desc:"Format of the log: text or json"`
+	LogLevel   slog.Level `env:"HANGAR_LOG_LEVEL" envDefault:"INFO" desc:"Minimum log level: DEBUG, INFO, WARN or ERROR"`
+	LogFormat  string     `env:"HANGAR_LOG_FORMAT" envDefault:"text" desc:"Log format: text or json"`
 	OpsAddr    string     `env:"HANGAR_OPS_ADDR" envDefault:":3905" empty:"true" desc:"Address of /health and /metrics; empty turns them off"`
 	OpsTLSCert string     `env:"HANGAR_OPS_TLS_CERT" desc:"File with the certificate of HANGAR_OPS_ADDR; empty serves plain HTTP"`
 	OpsTLSKey  string     `env:"HANGAR_OPS_TLS_KEY" desc:"File with the key of that certificate"`

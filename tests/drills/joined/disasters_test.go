@@ -200,7 +200,7 @@ func (s *store) clone(m *machine) {
 	m.run.Signal(child.Resume)
 	s.put(m, "since the clone", "x")
 	twin.launch("server")
-	if twin.outcome() || !strings.Contains(twin.run.Output(), "runs already") || m.ended() {
+	if twin.outcome() || !strings.Contains(twin.run.Output(), "is already running") || m.ended() {
 		s.t.Fatalf("the clone says:\n%s\nthe original:\n%s", twin.run.Output(), m.run.Output())
 	}
 }
@@ -217,7 +217,7 @@ func (s *store) restartAll(first *machine, meanwhile func(*machine)) {
 		meanwhile(m)
 	}
 	first.launch("server")
-	first.says("The store does not serve: it is waiting for")
+	first.says("The cluster is unavailable: it is waiting for")
 	for _, m := range s.machines {
 		if m != first {
 			m.launch("server")

@@ -153,7 +153,7 @@ func (c *change) mark() {
 			}
 			return ok
 		}
-		if c.majority(before, "to tell its low marks", told) {
+		if c.majority(before, "to report its low-water marks", told) {
 			marks[p] = high
 		}
 	}
@@ -228,7 +228,7 @@ func (c *change) order() {
 			c.plan.Orders[n] = append(c.plan.Orders[n], p)
 			reason := c.seen.progress[n].Error
 			if c.seen.down[n] != nil || reason != "" {
-				c.await(n, "to bring what it takes over"+prefixed(": ", reason))
+				c.await(n, "to fetch its new partitions"+prefixed(": ", reason))
 			}
 		}
 	}
@@ -309,7 +309,7 @@ func Risk(ring *layout.Ring, skip []object.NodeID) error {
 		}
 	}
 	if unsafe > 0 {
-		return fmt.Errorf("%d partitions of blocks would be left with less than a majority of their copies", unsafe)
+		return fmt.Errorf("%d partitions of blocks would be left with less than a majority of their replicas", unsafe)
 	}
 	return nil
 }

@@ -157,7 +157,7 @@ func (d *Driver) giveUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	if err := d.o.Store.ReleaseLease(ctx, d.candidate); err != nil {
-		d.o.Log.WarnContext(ctx, "the lease of the driver runs out by itself", "error", err)
+		d.o.Log.WarnContext(ctx, "cannot release the layout driver's lease; it will expire", "error", err)
 	}
 }
 
@@ -201,13 +201,13 @@ func (d *Driver) write(ctx context.Context, service string, epoch uint64, plan P
 		l, ended, err = d.o.Store.EndRing(ctx, service, epoch)
 	}
 	if err != nil { // it is tried again
-		d.o.Log.WarnContext(ctx, "a step of the layout change was not written", "service", service, "phase", plan.Phase, "error", err)
+		d.o.Log.WarnContext(ctx, "cannot record a step of the layout change", "service", service, "phase", plan.Phase, "error", err)
 		return
 	}
 	if !ended {
 		return
 	}
-	d.o.Log.InfoContext(ctx, "the data of a service is in place", "service", service, "version", l.Version, "partitions", plan.Total)
+	d.o.Log.InfoContext(ctx, "a service has finished rebalancing", "service", service, "version", l.Version, "partitions", plan.Total)
 	if !l.Joint() {
 		d.counts.Completed.Add(1)
 	}
@@ -268,7 +268,7 @@ func (d *Driver) rest(ctx context.Context, l *catalog.Layout) time.Duration {
 	clear(d.retryAt)
 	if h := d.o.Mirror.View().History; h.Last() == nil || h.Last().Version < l.Version || h.Last().Status == catalog.LayoutChanging {
 		if _, err := d.o.Store.NoteLayout(ctx, l, time.Now()); err != nil {
-			d.o.Log.WarnContext(ctx, "the layout is missing in the history", "version", l.Version, "error", err)
+			d.o.Log.WarnContext(ctx, "cannot add the layout to the history", "version", l.Version, "error", err)
 		}
 	}
 	wait := time.Duration(1<<63 - 1)

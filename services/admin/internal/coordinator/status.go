@@ -66,7 +66,7 @@ func (d *Driver) Status(ctx context.Context, v *control.View) *Status {
 	for _, service := range catalog.StorageServices {
 		if ring := l.Ring(service); ring.Joint() {
 			nothing := Plan{Phase: adminv2.Fencing, Total: ring.Moves()}
-			nothing.Waiting = []adminv2.Waiting{{Reason: "for an admin process that drives the change", Partitions: nothing.Total}}
+			nothing.Waiting = []adminv2.Waiting{{Reason: "for an admin process to coordinate the change", Partitions: nothing.Total}}
 			s.add(service, ring.Epoch, nothing, NewSeen(ring.Epoch), nil)
 		}
 	}

@@ -33,7 +33,7 @@ func (m *Members) Run(ctx context.Context) error {
 				continue
 			}
 			if ctx.Err() == nil {
-				m.log.WarnContext(ctx, "rows of partitions that this node no longer holds are not dropped", "error", err)
+				m.log.WarnContext(ctx, "cannot delete the rows of partitions that have left this node", "error", err)
 			}
 			again = time.After(dropRetry)
 		}

@@ -129,9 +129,9 @@ func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err err
 			switch {
 			case !stores(n) || !n.IsUp:
 			case n.Zone == "":
-				return s, fmt.Errorf("%s node %s does not say where it stands: set HANGAR_ZONE", n.Service, n.ID)
+				return s, fmt.Errorf("%s node %s has no zone: set HANGAR_ZONE", n.Service, n.ID)
 			case c.OfDisks && diskOf(n) == 0:
-				return s, fmt.Errorf("%s node %s has yet to say how large its disk is", n.Service, n.ID)
+				return s, fmt.Errorf("%s node %s has not reported its disk size yet", n.Service, n.ID)
 			}
 		}
 	}
@@ -141,14 +141,14 @@ func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err err
 		up[n.Service]++
 	}
 	if up["meta"] < c.Meta || up["blocks"] < c.Blocks {
-		return s, fmt.Errorf("of %d metadata and %d block nodes %d and %d have reported", c.Meta, c.Blocks, up["meta"], up["blocks"])
+		return s, fmt.Errorf("expected %d metadata and %d block nodes, but %d and %d have reported", c.Meta, c.Blocks, up["meta"], up["blocks"])
 	}
 	return s, nil
 }
 
 // KeyDeleted tells an operator of a key that is not made again.
 func KeyDeleted(id string) string {
-	return fmt.Sprintf("Access key %s was deleted and stays so. To have it again: hangar key import %s SECRET", id, shell.Quote(id))
+	return fmt.Sprintf("Access key %s was deleted and is not recreated. To recreate it: hangar key import %s SECRET", id, shell.Quote(id))
 }
 
 // call does one operation of the Admin API.

@@ -57,7 +57,7 @@ func ReadAccess(dir string) (Access, error) {
 	}
 	var a Access
 	if err := json.Unmarshal(b, &a); err != nil {
-		return Access{}, fmt.Errorf("%s is damaged: %w", path, err)
+		return Access{}, fmt.Errorf("%s is corrupt: %w", path, err)
 	}
 	return a, nil
 }
@@ -65,7 +65,7 @@ func ReadAccess(dir string) (Access, error) {
 // unread says why AccessFile cannot be read: people forget sudo.
 func unread(err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		return fmt.Errorf("%w: only root and the user whom the server runs as may read it, so try sudo", err)
+		return fmt.Errorf("%w: only root and the server's user may read it, so try sudo", err)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ const (
 func Lock(dir string, use Use) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("data directory: %w: the user with the id %d, as whom this runs, has to own %s", err, os.Getuid(), dir)
+		return nil, fmt.Errorf("data directory: %w: this process runs as user id %d, which must own %s", err, os.Getuid(), dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", diskprobe.Explain(dir, err))

@@ -58,7 +58,7 @@ func TestAFolderOfSomebodyElse(t *testing.T) {
 	if os.Getuid() == 0 {
 		t.Skip("root may write everywhere")
 	}
-	if _, err := Lock("/", Server); err == nil || !strings.Contains(err.Error(), "has to own /") {
+	if _, err := Lock("/", Server); err == nil || !strings.Contains(err.Error(), "must own /") {
 		t.Errorf("a lock in root's folder: %v", err)
 	}
 }

@@ -178,7 +178,7 @@ func (o *Options) plan(ctx context.Context) (*Cluster, error) {
 	var before Cluster // a cluster started again keeps its secrets
 	if b, err := os.ReadFile(filepath.Join(o.Dir, datadir.ClusterFile)); err == nil {
 		if err := json.Unmarshal(b, &before); err != nil {
-			return nil, fmt.Errorf("%s is damaged: %w", filepath.Join(o.Dir, datadir.ClusterFile), err)
+			return nil, fmt.Errorf("%s is corrupt: %w", filepath.Join(o.Dir, datadir.ClusterFile), err)
 		}
 	}
 	c.AdminToken = cmp.Or(c.AdminToken, before.AdminToken, catalog.NewSecret())
@@ -315,7 +315,7 @@ func announce(w io.Writer, dir string, c *Cluster, console, refusal string) {
 	if refusal == "" {
 		fmt.Fprintf(w, "\nThe cluster is ready.\n\n")
 	} else {
-		fmt.Fprintf(w, "\nThe cluster is ready to be read, but refuses writes:\n  %s\n\n", refusal)
+		fmt.Fprintf(w, "\nThe cluster is ready for reads, but refuses writes:\n  %s\n\n", refusal)
 	}
 	for _, e := range c.S3 {
 		fmt.Fprintf(w, "  S3 endpoint   %s\n", e)

@@ -92,7 +92,7 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 	if stopping {
 		return
 	}
-	fmt.Fprintf(s.out, "%s (pid %d) ended: %v; its log is %s\n", r.p.Name, r.p.PID, why, filepath.Join(s.dir, r.p.Name+".log"))
+	fmt.Fprintf(s.out, "%s (pid %d) exited: %v; its log is %s\n", r.p.Name, r.p.PID, why, filepath.Join(s.dir, r.p.Name+".log"))
 	if s.restart == 0 {
 		return
 	}
@@ -135,7 +135,7 @@ func (s *supervisor) stop() {
 		select {
 		case <-r.done:
 		case <-time.After(stopTimeout):
-			fmt.Fprintf(s.out, "%s does not end; killing it\n", r.p.Name)
+			fmt.Fprintf(s.out, "%s did not stop; killing it\n", r.p.Name)
 			_ = r.cmd.Process.Kill() // likewise
 			<-r.done
 		}

@@ -136,8 +136,8 @@ func (s *Guest) ProposeRoles(ctx context.Context) (welcome string, err error) {
 	for _, n := range nodes {
 		roles = append(roles, nodeapi.Proposal{Node: n.ID, Service: n.Service, CapacityBytes: disk.TotalBytes, Witness: part.Witness && n.Service == machines.Blocks})
 	}
-	if err := s.retry(ctx, "Waiting until the part of this machine can be proposed", func() error { return joinserver.Propose(ctx, s.net, roles) }); err != nil {
+	if err := s.retry(ctx, "Waiting to stage the role of this machine", func() error { return joinserver.Propose(ctx, s.net, roles) }); err != nil {
 		return "", err
 	}
-	return welcome + ", and stores nothing yet. Its part is proposed. To see it and have it so, type where hangar invite was typed: hangar layout apply --wait", s.net.MarkProposed()
+	return welcome + ", and stores nothing yet. Its role is staged. To review and apply it, run this where you ran hangar invite: hangar layout apply --wait", s.net.MarkProposed()
 }

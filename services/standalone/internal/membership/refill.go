@@ -26,10 +26,10 @@ func (m *Member) Refill(ctx context.Context, why error) error {
 	const allRestored = "If all machines were restored from old copies, see docs/operations/recovery.md"
 	switch err := meta.PrepareRefill(ctx, m.local.Meta.Dir, m.local.Meta.Conn, m.local.Mirror, m.o.Telemetry.Logger, why); {
 	case errors.Is(err, meta.ErrTooFewCopies):
-		return fmt.Errorf("%s. The other copy is newer. To go on with it, type on another machine: hangar machine remove %.8s --lost. Then this machine can join again with an empty folder. %s",
+		return fmt.Errorf("%s. The other copy is newer. To keep it, run on another machine: hangar machine remove %.8s --lost. Then this machine can join again with an empty directory. %s",
 			control.Reason(why), m.net.Self(), allRestored)
 	case errors.Is(err, meta.ErrOthersOffline):
-		return fmt.Errorf("%s. The other machines refill this one, but too few of them answer: start them, and then this one again. %s", control.Reason(why), allRestored)
+		return fmt.Errorf("%s. The other machines must refill this one, but too few of them respond: start them, then restart this one. %s", control.Reason(why), allRestored)
 	default:
 		return cmp.Or(err, ErrRestart)
 	}

@@ -12,7 +12,7 @@ import (
 
 // Parts of the message that a machine prints after its join.
 const (
-	joinedIn    = "This machine belongs to the cluster now, in zone "
+	joinedIn    = "This machine has joined the cluster in zone "
 	gatewayOnly = ". It serves clients and stores no objects."
 )
 
@@ -53,9 +53,9 @@ func (m *Member) Welcome() string {
 	if !m.Runs(machines.Meta) && !m.Runs(machines.Blocks) {
 		return next + gatewayOnly
 	}
-	next += fmt.Sprintf(", and stores nothing yet. Its part is proposed. To see it: %s layout preview. To have it so: %s layout apply", hangar, hangar)
+	next += fmt.Sprintf(", and stores nothing yet. Its role is staged. To review it: %s layout preview. To apply it: %s layout apply", hangar, hangar)
 	if part, _ := m.net.Part(); !part.Witness && m.local.Mirror.View().Copies() == 1 {
-		next += fmt.Sprintf("\nThe cluster keeps one copy of everything: what lies on this machine then is nowhere else. For more, first: %s layout config --copies %d",
+		next += fmt.Sprintf("\nThe replication factor is 1, so data on this machine will have no other replica. To add replicas, first run: %s layout config --copies %d",
 			hangar, min(len(m.net.Machines()), 3))
 	}
 	return next

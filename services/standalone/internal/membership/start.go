@@ -95,7 +95,7 @@ func (m *Member) awaitProbe(ctx context.Context) error {
 		}
 		m.saidWaiting.Do(func() {
 			cluster, _ := m.net.Cluster()
-			fmt.Fprintf(m.o.Out, "Waiting for buckets, keys and layout, which are kept on %s. hangar status says which machines are offline.\n", strings.Join(cluster.HostNames, ", "))
+			fmt.Fprintf(m.o.Out, "Waiting for buckets, keys and layout, which are hosted on %s. hangar status shows which machines are offline.\n", strings.Join(cluster.HostNames, ", "))
 		})
 		if err := patience.Sleep(ctx, retryPause); err != nil {
 			return err
@@ -127,7 +127,7 @@ func (m *Member) AwaitCluster(ctx context.Context) error {
 	for mirror.View().Cluster.ID != cluster.ID {
 		next := mirror.Updated()
 		if id := mirror.View().Cluster.ID; id != "" && id != cluster.ID {
-			return fmt.Errorf("the control state is that of cluster %s, and this machine belongs to %s: see docs/operations/recovery.md", id, cluster.ID)
+			return fmt.Errorf("the control state belongs to cluster %s, but this machine belongs to %s: see docs/operations/recovery.md", id, cluster.ID)
 		}
 		select {
 		case <-next:

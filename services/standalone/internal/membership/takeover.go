@@ -19,13 +19,13 @@ import (
 // parameter `force` must be true, because the previous hosts are removed from the cluster.
 func TakeOver(ctx context.Context, dir, file string, force bool) error {
 	if machines.IsGuest(dir) {
-		return fmt.Errorf("%s has joined a cluster of separate processes, whose NATS servers keep buckets, keys and layout: restore them there, with --nats", dir)
+		return fmt.Errorf("%s has joined a cluster of separate processes, whose NATS servers host buckets, keys and layout: restore them there, with --nats", dir)
 	}
 	if err := checkDataRemains(dir, file); err != nil {
 		return err
 	}
 	if !force {
-		return fmt.Errorf("buckets, keys and layout are kept on %s. If that is lost for good, say --force --yes: it is locked out then, and this machine goes on with its copy. No objects are copied, so keep the disks of the machines that are locked out", strings.Join(machines.HostNames(dir), ", "))
+		return fmt.Errorf("buckets, keys and layout are hosted on %s. If those hosts are permanently lost, pass --force --yes to lock them out and continue with this machine's copy. No objects are copied, so keep the disks of the machines that are locked out", strings.Join(machines.HostNames(dir), ", "))
 	}
 	lock, err := datadir.Lock(dir, datadir.Server)
 	if err != nil {

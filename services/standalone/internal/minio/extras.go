@@ -81,7 +81,7 @@ func (r *reader) defaultBuckets() error {
 			const statement = `{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":[%s],"Resource":["arn:aws:s3:::%s"]}`
 			b.Policy = fmt.Sprintf(`{"Version":"2012-10-17","Statement":[`+statement+","+statement+"]}", actions[0], bucket, actions[1], bucket+"/*")
 		} else if access != "" && access != "none" && access != "private" {
-			r.Notices = append(r.Notices, fmt.Sprintf("%s: %s stays private, since %q is none of download, upload and public.", name, bucket, access))
+			r.Notices = append(r.Notices, fmt.Sprintf("%s: %s stays private, since %q is not download, upload or public.", name, bucket, access))
 		}
 		r.DefaultBuckets = append(r.DefaultBuckets, b)
 	}

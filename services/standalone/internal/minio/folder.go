@@ -75,7 +75,7 @@ func Place(drives []string) (l Layout, err error) {
 		}
 		switch blocks := filepath.Join(dir, BlocksFolder); {
 		case exists(blocks) && (storeDrive < 0 || i == storeDrive):
-			return l, fmt.Errorf("%s holds blocks of a store whose folder %s is on another drive: is that drive named, and mounted?", blocks, datadir.InVolume)
+			return l, fmt.Errorf("%s holds blocks of a store whose directory %s is on another drive: is that drive mounted, and listed in the command?", blocks, datadir.InVolume)
 		case i == max(storeDrive, 0):
 			l.Store = filepath.Join(dir, datadir.InVolume)
 		default:
@@ -117,7 +117,7 @@ func Buckets(dir string) (names []string, notice string, err error) {
 		}
 	}
 	if len(others) > 0 {
-		notice = "No buckets, since buckets cannot have these names: " + strings.Join(others, ", ")
+		notice = "Skipped directories with invalid bucket names: " + strings.Join(others, ", ")
 	}
 	return names, notice, nil
 }

@@ -118,7 +118,7 @@ func (r *reader) arguments(args []string) (dirs []string, err error) {
 		words, args = append(words, f.Arg(0)), f.Args()[1:]
 	}
 	if len(words) == 0 || words[0] != "server" {
-		return nil, fmt.Errorf("in MinIO's place Hangar knows `minio server DIR` only, not %q: for anything else type hangar", strings.Join(append([]string{"minio"}, words...), " "))
+		return nil, fmt.Errorf("as a replacement for MinIO, Hangar supports only `minio server DIR`, not %q: use hangar for other commands", strings.Join(append([]string{"minio"}, words...), " "))
 	}
 	return words[1:], nil
 }
@@ -126,11 +126,11 @@ func (r *reader) arguments(args []string) (dirs []string, err error) {
 // localDrives expands the folders of the command line. It refuses drives of other machines.
 func localDrives(args []string) (drives []string, err error) {
 	if len(args) == 0 {
-		return nil, errors.New("say where to keep data: minio server DIR")
+		return nil, errors.New("specify a data directory: minio server DIR")
 	}
 	for _, arg := range args {
 		if strings.Contains(arg, "://") {
-			return nil, fmt.Errorf("minio server takes folders of this machine here, not %s: for more machines see docs/operations/install.md", arg)
+			return nil, fmt.Errorf("minio server accepts only local directories, not %s: for more machines see docs/operations/install.md", arg)
 		}
 		more, err := diskstore.Expand(arg)
 		if err != nil {
@@ -164,11 +164,11 @@ func (r *reader) credentials() error {
 	}
 	for i, name := range by {
 		if other := by[1-i]; name == "" && other != "" {
-			return fmt.Errorf("%s is set without %s: they go together", other, Settings[i].Names[0])
+			return fmt.Errorf("%s is set without %s: set both", other, Settings[i].Names[0])
 		}
 	}
 	if by[0] == "" {
-		r.Notices = append(r.Notices, fmt.Sprintf("User and password are %s, which everybody knows. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.", defaultCredential))
+		r.Notices = append(r.Notices, fmt.Sprintf("User and password are %s, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.", defaultCredential))
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func (r *reader) lookup(s *Setting) (value, name string, err error) {
 		case v != "":
 			return v, name, nil
 		case ok && s.Secret && r.vars[name+"_FILE"] == "":
-			return "", "", fmt.Errorf("%s is set to nothing: give it a value, or do not set it", name)
+			return "", "", fmt.Errorf("%s is empty: give it a value, or unset it", name)
 		}
 	}
 	for _, name := range s.Names {
@@ -302,7 +302,7 @@ func (r *reader) addNotices() {
 	}
 	if len(ignored) > 0 {
 		slices.Sort(ignored)
-		r.Notices = append(r.Notices, "Without effect in Hangar: "+strings.Join(ignored, ", "))
+		r.Notices = append(r.Notices, "Ignored by Hangar: "+strings.Join(ignored, ", "))
 	}
 	var strict []string
 	for _, s := range []struct{ name, lax, strict string }{{"HANGAR_S3_CORS_ORIGINS", "*", ""}, {"HANGAR_S3_IGNORE_ACLS", "true", "false"}} {

@@ -101,7 +101,7 @@ func TestHowComposeFilesStartMinIO(t *testing.T) {
 					t.Errorf("%s is %q, want %q", name, got, want)
 				}
 			}
-			if notices := strings.Join(s.Notices, "\n"); strings.Contains(notices, "Without effect") || strings.Contains(notices, "everybody knows") != (s.env(secretKey) == defaultCredential) {
+			if notices := strings.Join(s.Notices, "\n"); strings.Contains(notices, "Ignored by") || strings.Contains(notices, "the well-known default") != (s.env(secretKey) == defaultCredential) {
 				t.Errorf("notices: %s", notices)
 			}
 		})
@@ -113,7 +113,7 @@ func TestHowComposeFilesStartMinIO(t *testing.T) {
 
 func TestWhatMeansNothingIsNamed(t *testing.T) {
 	s, err := Read(strings.Fields("server /data --ftp address=:21"), []string{"MINIO_UPDATE=off", "MINIO_KMS_KES_ENDPOINT=x", "MINIO_EMPTY=", "PATH=/bin"})
-	if err != nil || !slices.Contains(s.Notices, "Without effect in Hangar: --ftp, MINIO_KMS_KES_ENDPOINT, MINIO_UPDATE") {
+	if err != nil || !slices.Contains(s.Notices, "Ignored by Hangar: --ftp, MINIO_KMS_KES_ENDPOINT, MINIO_UPDATE") {
 		t.Errorf("%q, %v", s.Notices, err)
 	}
 }
@@ -128,14 +128,14 @@ func TestRefusals(t *testing.T) {
 		{"server /data", "MINIO_ROOT_USER=admin", "MINIO_ROOT_USER is set without MINIO_ROOT_PASSWORD"},
 		{"server /data", "MINIO_SECRET_KEY=password", "MINIO_SECRET_KEY is set without MINIO_ROOT_USER"},
 		{"server /data", "HANGAR_DEFAULT_ACCESS_KEY=admin", "HANGAR_DEFAULT_ACCESS_KEY is set without"},
-		{"server /data", "MINIO_ROOT_PASSWORD=", "MINIO_ROOT_PASSWORD is set to nothing"},
+		{"server /data", "MINIO_ROOT_PASSWORD=", "MINIO_ROOT_PASSWORD is empty"},
 		{"server /data", "MINIO_ROOT_PASSWORD_FILE=/there/is/none", "MINIO_ROOT_PASSWORD_FILE: open /there/is/none"},
 		{"server /data", "MINIO_CONFIG_ENV_FILE=/there/is/none", "MINIO_CONFIG_ENV_FILE: open /there/is/none"},
-		{"server", "", "say where to keep data"},
+		{"server", "", "specify a data directory"},
 		{"server /data{1..4}", "", "write a series as"},
 		{"server /a /a/", "", "name each drive once"},
-		{"server http://a/data", "", "folders of this machine"},
-		{"server /data", "MINIO_KMS_SECRET_KEY=short", "MINIO_KMS_SECRET_KEY is no name and key"},
+		{"server http://a/data", "", "accepts only local directories"},
+		{"server /data", "MINIO_KMS_SECRET_KEY=short", "MINIO_KMS_SECRET_KEY must have the form NAME:KEY"},
 		{"server /data", "MINIO_DEFAULT_BUCKETS=good,B", "MINIO_DEFAULT_BUCKETS: B"},
 		{"gateway s3", "", `"minio gateway s3"`},
 		{"server /data --port :1", "", "-port"},

@@ -48,7 +48,7 @@ func Find(dir string) (Place, error) {
 	if slices.ContainsFunc(serverFiles, func(name string) bool { return exists(dir, name) }) {
 		return Place{dir, datadir.Server}, nil
 	}
-	return Place{}, fault.New(fault.Invalid, "%s is no data directory of a hangar server (for running NATS servers give --nats instead)", dir)
+	return Place{}, fault.New(fault.Invalid, "%s is not the data directory of a hangar server (for running NATS servers pass --nats instead)", dir)
 }
 
 // NATS returns the data directory of the NATS server.
@@ -108,7 +108,7 @@ func (p Place) check(ctx context.Context, conn *rpc.Conn, do func(*control.Store
 	}
 	why, err = do(store, newest)
 	if fault.Is(err, fault.Invalid) {
-		return nil, nil, fmt.Errorf("%s: to go on with the one of which %s is a copy, run `hangar --data %s control restore %s --force`; to keep what NATS holds, remove that copy",
+		return nil, nil, fmt.Errorf("%s: to continue with the copy in %s, run `hangar --data %s control restore %s --force`; to keep the state in NATS, remove that copy",
 			control.Reason(err), newest.File, shell.Path(p.Dir), shell.Path(newest.File))
 	}
 	return newest, why, err
@@ -148,7 +148,7 @@ func (p Place) checkWithoutCopy(ctx context.Context, store *control.Store, readE
 			break
 		}
 	}
-	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/operations/recovery.md; to begin anew choose an empty directory", problem, shell.Path(p.Dir), shell.Path(file))
+	return fmt.Errorf("%s: restore one with `hangar --data %s control restore %s`, see docs/operations/recovery.md; to start from scratch, choose an empty directory", problem, shell.Path(p.Dir), shell.Path(file))
 }
 
 func exists(path ...string) bool {

@@ -136,7 +136,7 @@ func (o *Ops) SkipLost(ctx context.Context, nodes []object.NodeID) error {
 		return nil
 	}
 	_, rev, err := o.Store.SkipNodes(ctx, l.Version, nodes, func(l *catalog.Layout) error {
-		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip), "the data of the machine is not given up")
+		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip), "cannot abandon the machine's data")
 	})
 	_, err = o.Done(ctx, rev, err)
 	return err

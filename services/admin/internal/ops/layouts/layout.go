@@ -82,7 +82,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 		}
 	}
 	if p.ZoneRedundancy != nil && *p.ZoneRedundancy < 0 {
-		return ops.Receipt{}, fault.New(fault.Invalid, "zone redundancy is at least 1, or maximum")
+		return ops.Receipt{}, fault.New(fault.Invalid, "zone redundancy must be at least 1, or maximum")
 	}
 	bits, err := o.morePartitions(ctx, current, p.Partitions)
 	if err != nil {
@@ -165,7 +165,7 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 		return nil
 	}
 	if r.Witness != nil && *r.Witness {
-		return fault.New(fault.Invalid, "a witness is a block node that runs and has a capacity, and node %s is not", r.ID)
+		return fault.New(fault.Invalid, "a witness must be a running block node with a capacity, and node %s is not", r.ID)
 	}
 	b := catalog.Bystander{ID: r.ID, Zone: r.Zone, Tags: r.Tags}
 	if r.CapacityBytes != nil {
@@ -207,7 +207,7 @@ func (o *Ops) morePartitions(ctx context.Context, current *catalog.Layout, parti
 	case partitions == 0 || partitions == 1<<now:
 		return 0, nil
 	case partitions != 1<<layout.MaxBits:
-		return 0, fault.New(fault.Invalid, "%d partitions are not possible: there are %d, and there can be %d", partitions, 1<<now, 1<<layout.MaxBits)
+		return 0, fault.New(fault.Invalid, "cannot use %d partitions: the cluster has %d, and can be split into %d", partitions, 1<<now, 1<<layout.MaxBits)
 	}
 	return layout.MaxBits, o.Require(ctx, feature.Partitions, "Splitting partitions")
 }
@@ -218,11 +218,11 @@ func (o *Ops) otherCopies(ctx context.Context, copies int) error {
 	case copies == 0:
 		return nil
 	case copies < 1 || copies > layout.MaxReplicationFactor:
-		return fault.New(fault.Invalid, "%d copies are not possible: there can be 1 to %d", copies, layout.MaxReplicationFactor)
+		return fault.New(fault.Invalid, "invalid replication factor %d: the range is 1 to %d", copies, layout.MaxReplicationFactor)
 	case copies == o.View().Copies():
 		return nil
 	}
-	return o.Require(ctx, feature.Copies, "Changing the number of copies")
+	return o.Require(ctx, feature.Copies, "Changing the replication factor")
 }
 
 // spans refuses copies in more zones than there are copies.
@@ -234,7 +234,7 @@ func (o *Ops) spans(current *catalog.Layout, s *catalog.StagedLayout) error {
 	if zones <= copies || s.ZoneRedundancy == nil && s.Copies == 0 {
 		return nil
 	}
-	return fault.New(fault.Invalid, "copies cannot be in %d zones: the cluster keeps %d of everything. Say in how many zones they are to be, or as many as possible (maximum)", zones, copies)
+	return fault.New(fault.Invalid, "zone redundancy %d exceeds the replication factor %d: choose fewer zones, or maximum", zones, copies)
 }
 
 // CompleteRole fills in the missing fields of a role change, and validates it.
@@ -249,7 +249,7 @@ func (o *Ops) CompleteRole(current *catalog.Layout, c *catalog.RoleChange) error
 	}
 	switch {
 	case r.Service == "":
-		return fault.New(fault.Invalid, "node %s is not known: say its service, meta or blocks", c.Node)
+		return fault.New(fault.Invalid, "node %s is unknown: specify its service, meta or blocks", c.Node)
 	case r.Service != ops.ServiceMeta && r.Service != ops.ServiceBlocks:
 		return fault.New(fault.Invalid, "node %s is a %s, which has no role in the layout", c.Node, r.Service)
 	case r.Zone == "" || len(r.Zone) > 64:
@@ -257,7 +257,7 @@ func (o *Ops) CompleteRole(current *catalog.Layout, c *catalog.RoleChange) error
 	case r.CapacityBytes < 1:
 		return fault.New(fault.Invalid, "node %s needs a capacity", c.Node)
 	case r.Witness && r.Service != ops.ServiceBlocks:
-		return fault.New(fault.Invalid, "node %s keeps metadata, and only a block node can be a witness", c.Node)
+		return fault.New(fault.Invalid, "node %s stores metadata, and only a block node can be a witness", c.Node)
 	}
 	return nil
 }
@@ -283,7 +283,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, ops.Receip
 		return p, ops.Receipt{}, err
 	}
 	if version != p.Layout.Version {
-		return p, ops.Receipt{}, fault.New(fault.Invalid, "version %d was asked for, the next one is %d", version, p.Layout.Version)
+		return p, ops.Receipt{}, fault.New(fault.Invalid, "version %d was requested, but the next version is %d", version, p.Layout.Version)
 	}
 	rev, err := o.Store.ApplyLayout(ctx, p.Layout, expect, staged)
 	if err == nil {
@@ -298,7 +298,7 @@ func (o *Ops) Apply(ctx context.Context, version uint64) (LayoutPlan, ops.Receip
 // whoever notes next makes up for it.
 func (o *Ops) RecordHistory(ctx context.Context, l *catalog.Layout) {
 	if _, err := o.Store.NoteLayout(ctx, l, o.Now()); err != nil {
-		o.Log.WarnContext(ctx, "the layout is missing in the history", "version", l.Version, "error", err)
+		o.Log.WarnContext(ctx, "cannot add the layout to the history", "version", l.Version, "error", err)
 	}
 }
 
@@ -376,7 +376,7 @@ func (o *Ops) arrived(l *catalog.Layout, s *catalog.StagedLayout) (*catalog.Stag
 		}
 		node, err := object.ParseNodeID(b.ID)
 		if err != nil || o.serviceOf(l, node) == "" {
-			return nil, fault.New(fault.Invalid, "nobody has heard of node %s: start it first, or take its role back", b.ID)
+			return nil, fault.New(fault.Invalid, "unknown node %s: start it first, or remove its staged role", b.ID)
 		}
 		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Zone: b.Zone, CapacityBytes: b.CapacityBytes, Tags: b.Tags}}
 		if err := o.CompleteRole(l, &c); err != nil {

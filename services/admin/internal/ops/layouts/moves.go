@@ -124,7 +124,7 @@ func space(service string, before, after *catalog.Layout) Space {
 // explain says it line by line, in columns.
 func (p *LayoutPlan) explain() {
 	for _, s := range p.Space {
-		p.say("%s: version %d, %d of %d partitions change hands, %d zones (each partition in at least %d)",
+		p.say("%s: version %d, %d of %d partitions move, %d zones (each partition in at least %d)",
 			s.Service, p.Layout.Version, s.PartitionsMoved, s.Partitions, s.ZonesAfter, s.LeastZones)
 		if s.Parts > 1 {
 			p.say("  each partition is split into %d", s.Parts)

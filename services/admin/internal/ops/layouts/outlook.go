@@ -70,7 +70,7 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 	for disk, bytes := range gained {
 		out.Copied, most = out.Copied+bytes, max(most, bytes)
 		if n := disks[disk]; n.Up && n.TotalBytes > 0 && bytes > n.AvailableBytes {
-			return fault.New(fault.Invalid, "it does not fit: the disk of node %s on %s has %s left, and %s would come to it",
+			return fault.New(fault.Invalid, "not enough space: the disk of node %s on %s has %s free, but would receive %s",
 				n.ID, n.Hostname, bytesText(n.AvailableBytes), bytesText(bytes))
 		}
 	}
@@ -199,25 +199,25 @@ func (p *LayoutPlan) describeOutlook() {
 	o := &p.Outlook
 	if describeCopies(o.Before) != describeCopies(o.After) && o.Before.Copies > 0 {
 		p.say("")
-		p.say("copies of everything: %s instead of %s", describeCopies(o.After), describeCopies(o.Before))
-		p.say("  now:  %s", describeSafety(o.Before))
-		p.say("  then: %s", describeSafety(o.After))
+		p.say("replication factor: %s instead of %s", describeCopies(o.After), describeCopies(o.Before))
+		p.say("  before: %s", describeSafety(o.Before))
+		p.say("  after:  %s", describeSafety(o.After))
 		if o.After.Witness {
-			p.say("  the witness stores what is written while a node is away; once its disk is full, such writes are refused")
+			p.say("  the witness stores new writes while a node is offline; once its disk is full, such writes are refused")
 		}
 		if min(o.Before.Away.Nodes, o.After.Away.Nodes) == 0 && o.After.Away.Nodes > 0 {
-			p.say("  until the change has ended, no node may be away")
+			p.say("  until the change has finished, every node must stay online")
 		}
 	}
 	if o.StoredBefore == 0 || o.Copied == 0 && o.StoredAfter == o.StoredBefore {
 		return
 	}
 	p.say("")
-	p.say("space in use on all disks: about %s now, %s then", bytesText(o.StoredBefore), bytesText(o.StoredAfter))
+	p.say("space in use on all disks: about %s now, %s afterwards", bytesText(o.StoredBefore), bytesText(o.StoredAfter))
 	if o.LimitedBy != "" {
-		p.say("to be copied while everything goes on: about %s, in %s within the limit of zone %s", bytesText(o.Copied), durationText(o.Takes), o.LimitedBy)
+		p.say("data to copy in the background: about %s, in %s within the bandwidth limit of zone %s", bytesText(o.Copied), durationText(o.Takes), o.LimitedBy)
 	} else if o.Copied > 0 {
-		p.say("to be copied while everything goes on: about %s, in %s at %.0f Mbit/s into each node", bytesText(o.Copied), durationText(o.Takes), float64(o.Bandwidth)*8/1e6)
+		p.say("data to copy in the background: about %s, in %s at %.0f Mbit/s into each node", bytesText(o.Copied), durationText(o.Takes), float64(o.Bandwidth)*8/1e6)
 	}
 }
 
@@ -228,20 +228,20 @@ func describeCopies(s adminv2.Safety) string {
 		text += " and a witness"
 	}
 	if s.MetaCopies != s.Copies {
-		text += fmt.Sprintf(" (%d of metadata)", s.MetaCopies)
+		text += fmt.Sprintf(" (%d for metadata)", s.MetaCopies)
 	}
 	return text
 }
 
 // describeSafety describes the failures that the layout tolerates.
 func describeSafety(s adminv2.Safety) string {
-	away := "while a node is away, what it holds can be neither read nor written"
+	away := "while a node is offline, its data cannot be read or written"
 	if s.Away.Nodes > 0 {
-		away = "everything is read and written while " + describeTolerance(s.Away) + " is away"
+		away = "reads and writes continue while " + describeTolerance(s.Away) + " is offline"
 	}
-	lost := "what is on a disk is lost with it"
+	lost := "a failed disk loses data"
 	if s.Lost.Nodes > 0 {
-		lost = "nothing is lost with " + describeTolerance(s.Lost)
+		lost = "all data survives the loss of " + describeTolerance(s.Lost)
 	}
 	return lost + "; " + away
 }
@@ -256,7 +256,7 @@ func describeTolerance(t plan.Tolerance) string {
 	}
 	text := "any " + words(t.Nodes, "node")
 	if t.Zones > 0 {
-		text += " or all in " + words(t.Zones, "zone")
+		text += " or every node in " + words(t.Zones, "zone")
 	}
 	return text
 }

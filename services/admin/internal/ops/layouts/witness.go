@@ -40,7 +40,7 @@ func countDisks(roles []catalog.Role, service string) int {
 // feature level allows that factor or a witness.
 func (o *Ops) checkReplicaFeatures(ctx context.Context, changes []catalog.RoleChange, metaCopies int) error {
 	if metaCopies < 0 || metaCopies > layout.MaxReplicationFactor {
-		return fault.New(fault.Invalid, "%d copies of metadata are not possible: there can be 1 to %d", metaCopies, layout.MaxReplicationFactor)
+		return fault.New(fault.Invalid, "invalid metadata replication factor %d: the range is 1 to %d", metaCopies, layout.MaxReplicationFactor)
 	}
 	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Disk != "" }) {
 		return o.Require(ctx, feature.Disks, "A server with several disks")
@@ -49,7 +49,7 @@ func (o *Ops) checkReplicaFeatures(ctx context.Context, changes []catalog.RoleCh
 		return o.Require(ctx, feature.Replicas, "A witness")
 	}
 	if metaCopies != 0 {
-		return o.Require(ctx, feature.Replicas, "A number of copies for metadata alone")
+		return o.Require(ctx, feature.Replicas, "A separate replication factor for metadata")
 	}
 	return nil
 }
@@ -100,11 +100,11 @@ func (o *Ops) checkCopies(current *catalog.Layout, s *catalog.StagedLayout, role
 	rows, blocks, all := o.copies(current, s, ops.ServiceMeta), o.copies(current, s, ops.ServiceBlocks), witnesses(roles)
 	switch {
 	case s != nil && s.MetaCopies != 0 && rows < blocks:
-		return fault.New(fault.Invalid, "metadata cannot have %d copies while content has %d: content is lost with its metadata", rows, blocks)
+		return fault.New(fault.Invalid, "metadata cannot have %d replicas while object data has %d: losing the metadata also loses the data", rows, blocks)
 	case len(all) > 1:
-		return fault.New(fault.Invalid, "nodes %s and %s are both witnesses, and a layout has one: remove the other", all[0].Node, all[1].Node)
+		return fault.New(fault.Invalid, "nodes %s and %s are both witnesses, but a layout can have only one: remove one of them", all[0].Node, all[1].Node)
 	case len(all) == 1 && blocks%2 == 1:
-		return fault.New(fault.Invalid, "a witness needs an even number of copies, not %d: stage 2 copies, or remove the witness in zone %s", blocks, all[0].Zone)
+		return fault.New(fault.Invalid, "a witness needs an even replication factor, not %d: stage --copies 2, or remove the witness in zone %s", blocks, all[0].Zone)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (o *Ops) skipRemoved(ctx context.Context) {
 		err = o.SkipLost(ctx, lost)
 	}
 	if err != nil {
-		o.Log.WarnContext(ctx, "the change of the layout may wait for a machine that was removed", "error", err)
+		o.Log.WarnContext(ctx, "the layout change may be waiting for a removed machine", "error", err)
 	}
 }
 
@@ -174,7 +174,7 @@ func (o *Ops) WitnessWarnings(l *catalog.Layout) (warnings []string) {
 			continue
 		}
 		said[disk] = true
-		warnings = append(warnings, fmt.Sprintf("the witness in zone %s has %s of %s left, of which it keeps %s in reserve: with a full disk there, writes fail while another zone is away",
+		warnings = append(warnings, fmt.Sprintf("the witness in zone %s has %s of %s free, including a reserve of %s: if its disk fills up, writes fail while another zone is offline",
 			zones[witness], bytesText(n.AvailableBytes), bytesText(n.TotalBytes), bytesText(min(n.AvailableBytes, reserveBytes))))
 	}
 	return warnings

@@ -153,7 +153,7 @@ func (m MachineUse) Describe() adminv2.Machine {
 // machine.
 func (o *Ops) RemoveMachine(ctx context.Context, r adminv2.MachineRemoval) (out adminv2.RemovedMachine, err error) {
 	if r.Machine == "" {
-		return out, fault.New(fault.Invalid, "say which machine")
+		return out, fault.New(fault.Invalid, "specify a machine")
 	}
 	all, err := o.List(ctx, r.Machine)
 	if err != nil {
@@ -163,13 +163,13 @@ func (o *Ops) RemoveMachine(ctx context.Context, r adminv2.MachineRemoval) (out 
 	out.Machine = m.Describe()
 	switch {
 	case m.Here:
-		return out, fault.New(fault.Invalid, "%s is this machine: remove it by another one", m.Name)
+		return out, fault.New(fault.Invalid, "%s is this machine: remove it from another machine", m.Name)
 	case r.Lost && m.Alone > 0 && !r.GiveUp:
-		return out, fault.New(fault.Conflict, "%s has the only copy of %d of %d parts of the data: without it they are lost", m.Name, m.Alone, m.Partitions)
+		return out, fault.New(fault.Conflict, "%s has the only copy of %d of %d partitions: removing it loses them", m.Name, m.Alone, m.Partitions)
 	case m.Relay != "" && (!r.Lost || !r.GiveUp):
 		return out, fault.New(fault.Conflict, "%s", m.Relay)
 	case !r.Lost && m.Needed:
-		return out, fault.New(fault.Conflict, "%s still stores what the cluster needs: remove its nodes from the layout first", m.Name)
+		return out, fault.New(fault.Conflict, "%s still stores data that the cluster needs: remove its nodes from the layout first", m.Name)
 	}
 	if err := o.checkNewest(ctx); err != nil {
 		return out, err
@@ -208,7 +208,7 @@ func findMachine(all, removed []MachineUse, word string) (m MachineUse, err erro
 		case 1:
 			return found[0], nil
 		}
-		return m, fault.New(fault.Invalid, "%d machines are called %q: give the zone or the id of one", len(found), word)
+		return m, fault.New(fault.Invalid, "%d machines are called %q: specify the zone or the id of one", len(found), word)
 	}
 	return m, fault.New(fault.NotFound, "no machine of the cluster is called %q", word)
 }

@@ -73,7 +73,7 @@ func (o *Ops) checkNewest(ctx context.Context) error {
 	_, known := o.Mirror.Known()
 	for _, m := range all {
 		if m.Up && !m.Here && m.Revision > known {
-			return fault.New(fault.Conflict, "%s has a newer copy of buckets, keys and layout than this machine: type the command there", m.Name)
+			return fault.New(fault.Conflict, "%s has a newer copy of buckets, keys and layout than this machine: run the command there", m.Name)
 		}
 	}
 	return err
@@ -103,9 +103,9 @@ func (a assessment) overview() *Overview {
 	case len(critical) == 0:
 		v.Summary = "Any one machine may fail."
 	case len(critical)+len(offline) == len(a.machines):
-		v.Summary = fmt.Sprintf("No machine may fail: the store stops without %s.", a.list(critical, "or"))
+		v.Summary = fmt.Sprintf("No machine may fail: the cluster is unavailable without %s.", a.list(critical, "or"))
 	default:
-		v.Summary = fmt.Sprintf("The store stops without %s. Any one of the other machines may fail.", a.list(critical, "or"))
+		v.Summary = fmt.Sprintf("The cluster is unavailable without %s. Any one of the other machines may fail.", a.list(critical, "or"))
 	}
 	for _, m := range a.machines {
 		if m.Relay != "" {
@@ -174,12 +174,12 @@ func (a assessment) pending() string {
 // outage explains why the cluster cannot serve requests.
 func (a assessment) outage(offline []MachineUse) string {
 	if len(offline) > 0 {
-		return fmt.Sprintf("The store does not serve: it is waiting for %s.", a.list(offline, "and"))
+		return fmt.Sprintf("The cluster is unavailable: it is waiting for %s.", a.list(offline, "and"))
 	}
 	if starting := a.filter(func(m MachineUse) bool { return m.Starting }); len(starting) > 0 {
-		return fmt.Sprintf("The store does not serve yet: it is waiting for the start of %s.", a.list(starting, "and"))
+		return fmt.Sprintf("The cluster is not available yet: it is waiting for %s to start.", a.list(starting, "and"))
 	}
-	return "The store does not serve: too many copies of its data are on none of these machines. See docs/operations/recovery.md."
+	return "The cluster is unavailable: these machines have too few replicas of its data. See docs/operations/recovery.md."
 }
 
 // offlineAdvice suggests removing an offline machine only if the removal loses no data and leaves a
@@ -194,9 +194,9 @@ func (a assessment) offlineAdvice(offline []MachineUse, serves bool) (advice []s
 		case m.Alone > 0:
 			advice = append(advice, fmt.Sprintf("%s is offline and has data that no running machine has: bring it back. If it is gone permanently, see docs/operations/recovery.md.", name))
 		case len(a.filter(func(o MachineUse) bool { return o.Up && o.Name == m.Name })) == 1 && len(a.filter(func(o MachineUse) bool { return o.Name == m.Name })) == 2:
-			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, type: hangar machine remove %s --lost", name, m.Name, shell.Quote(name)))
+			advice = append(advice, fmt.Sprintf("%s is offline, and another machine is called %s too. If it was wiped and has joined again, run: hangar machine remove %s --lost", name, m.Name, shell.Quote(name)))
 		default:
-			advice = append(advice, fmt.Sprintf("%s is offline. If it is gone permanently or was wiped, type: hangar machine remove %s --lost", name, shell.Quote(name)))
+			advice = append(advice, fmt.Sprintf("%s is offline. If it is gone permanently or was wiped, run: hangar machine remove %s --lost", name, shell.Quote(name)))
 		}
 	}
 	return advice
@@ -216,10 +216,10 @@ func (a assessment) emptyDiskAdvice(serves bool) (advice []string) {
 		}
 		next := "see docs/operations/recovery.md."
 		if serves && a.layout.Blocks.Witness.IsZero() {
-			next = fmt.Sprintf("type: hangar layout assign %.16s --zone %s --capacity %d && hangar layout remove %.16s && hangar layout apply --wait",
+			next = fmt.Sprintf("run: hangar layout assign %.16s --zone %s --capacity %d && hangar layout remove %.16s && hangar layout apply --wait",
 				empty, shell.Quote(r.Zone), r.CapacityBytes, r.Node)
 		}
-		advice = append(advice, fmt.Sprintf("%s has started with an empty folder %s. If its disk is not mounted, stop Hangar there and mount it. If the disk is lost, %s",
+		advice = append(advice, fmt.Sprintf("%s has started with an empty directory %s. If its disk is not mounted, stop Hangar there and mount it. If the disk is lost, %s",
 			a.label(m), r.Service, next))
 	}
 	return advice
@@ -253,17 +253,17 @@ func (a assessment) layoutAdvice() []string {
 			slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool { return c.Role != nil && slices.Contains(m.Nodes, c.Node) })
 	})
 	if len(joining) > 0 {
-		advice := []string{fmt.Sprintf("Nothing is stored on %s yet. To change that, type: hangar layout apply --wait", a.list(joining, "and"))}
+		advice := []string{fmt.Sprintf("Nothing is stored on %s yet. To change that, run: hangar layout apply --wait", a.list(joining, "and"))}
 		if a.layout.Blocks.Copies() == 1 && a.staged.Copies == 0 && !slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Witness }) {
 			copies := min(len(joining)+len(a.filter(func(m MachineUse) bool { return m.Needed })), controlHosts)
-			advice = slices.Insert(advice, 0, fmt.Sprintf("There is one copy of everything. For more, type: hangar layout config --copies %d", copies))
+			advice = slices.Insert(advice, 0, fmt.Sprintf("Data is not replicated. To add replicas, run: hangar layout config --copies %d", copies))
 		}
 		return advice
 	}
 	if a.staged != nil && slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool {
 		return c.Role == nil && !slices.ContainsFunc(a.machines, func(m MachineUse) bool { return slices.Contains(m.Nodes, c.Node) })
 	}) {
-		return []string{"A machine was removed, and its data has one copy less. To replace it, type: hangar invite"}
+		return []string{"A machine was removed, and its data is missing one replica. To replace it, run: hangar invite"}
 	}
 	return nil
 }
@@ -314,6 +314,6 @@ func relayWarning(m ops.Machine, all []ops.Machine) string {
 		return ""
 	}
 	slices.Sort(names)
-	return fmt.Sprintf("%s reach each other only through %s, so the store stops without it. Forward TCP port %s to one of them, and set HANGAR_CLUSTER_ANNOUNCE=HOST:%s there if it is behind NAT",
+	return fmt.Sprintf("%s reach each other only through %s, so the cluster is unavailable without it. Forward TCP port %s to one of them, and set HANGAR_CLUSTER_ANNOUNCE=HOST:%s there if it is behind NAT",
 		enumerate(names, "and"), m.Name, port, port)
 }

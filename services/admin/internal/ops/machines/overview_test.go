@@ -47,22 +47,22 @@ func TestOverview(t *testing.T) {
 		unwanted string
 	}{
 		{"three machines", three, func(*assessment) {}, []string{"Any one machine may fail."}, "hangar"},
-		{"two machines", two, func(*assessment) {}, []string{"No machine may fail: the store stops without attic or parents."}, "hangar"},
+		{"two machines", two, func(*assessment) {}, []string{"No machine may fail: the cluster is unavailable without attic or parents."}, "hangar"},
 		{"the control state has not spread", three, func(a *assessment) {
 			a.machines[1].Control, a.machines[1].ControlReady, a.machines[2].Control, a.machines[2].ControlReady = false, false, false, false
-		}, []string{"The store stops without attic.", "still being copied"}, "Any one machine"},
+		}, []string{"The cluster is unavailable without attic.", "still being copied"}, "Any one machine"},
 		{"one of three is offline", three, func(a *assessment) { a.machines[1].Up = false },
-			[]string{"No machine may fail", "hangar machine remove office --lost"}, "does not serve"},
+			[]string{"No machine may fail", "hangar machine remove office --lost"}, "The cluster is unavailable"},
 		{"the first of two is offline", two, func(a *assessment) { a.machines[0].Up = false },
-			[]string{"does not serve: it is waiting for attic.", "hangar machine remove attic --lost"}, "may fail"},
+			[]string{"cluster is unavailable: it is waiting for attic.", "hangar machine remove attic --lost"}, "may fail"},
 		{"an only copy is offline", two, func(a *assessment) { a.machines[0].Up, a.machines[0].Alone = false, 1 }, []string{"bring it back"}, "--lost"},
 		{"two of three are offline", three, func(a *assessment) { a.machines[0].Up, a.machines[1].Up = false, false },
 			[]string{"waiting for attic and office", "recovery.md"}, "--lost"},
 		{"a disk of three is empty", three, func(a *assessment) { emptyDisk(a) }, []string{
-			"office has started with an empty folder meta", "assign 0900000000000000 --zone office --capacity 5000 && hangar layout remove 0200000000000000",
+			"office has started with an empty directory meta", "assign 0900000000000000 --zone office --capacity 5000 && hangar layout remove 0200000000000000",
 		}, "Any one machine"},
-		{"a disk of two is empty", two, func(a *assessment) { emptyDisk(a) }, []string{"does not serve", "mount it", "recovery.md"}, "layout remove"},
-		{"a node is about to be refilled", three, func(a *assessment) { emptyDisk(a, object.NodeID{2}) }, []string{"The store stops without"}, "empty"},
+		{"a disk of two is empty", two, func(a *assessment) { emptyDisk(a) }, []string{"The cluster is unavailable", "mount it", "recovery.md"}, "layout remove"},
+		{"a node is about to be refilled", three, func(a *assessment) { emptyDisk(a, object.NodeID{2}) }, []string{"The cluster is unavailable without"}, "empty"},
 		{"a machine has joined", three, func(a *assessment) { newcomer(a, "cellar") }, []string{"Nothing is stored on cellar", "hangar layout apply"}, "--lost"},
 		{"a wiped machine has joined again", three, func(a *assessment) {
 			a.machines[1].Up = false

@@ -125,11 +125,11 @@ func subjectOf(n ops.Node) string {
 // checkProcess adds the problems of a running process, except for the warnings in skip.
 func (h *Health) checkProcess(n ops.Node, level feature.Level, skip []string) {
 	if n.Twin != "" {
-		h.add("node-duplicate", subjectOf(n), "%s node %s runs twice, as process %d on %s in %s and as %s: one has a copy of the other's directory, stop it",
+		h.add("node-duplicate", subjectOf(n), "%s node %s is running twice, as process %d on %s in %s and as %s: stop the one that uses the copied directory",
 			n.Service, n.ID, n.PID, n.Hostname, n.Dir, n.Twin)
 	}
 	if n.Level < level {
-		h.add("node-outdated", subjectOf(n), "%s node %s on %s (%s) is too old for feature level %d of the cluster, and may damage data: upgrade it, or stop it",
+		h.add("node-outdated", subjectOf(n), "%s node %s on %s (%s) is too old for feature level %d of the cluster, and may corrupt data: upgrade it, or stop it",
 			n.Service, n.ID, n.Hostname, n.Version, level)
 	}
 	for i, w := range n.Warnings {
@@ -157,7 +157,7 @@ const (
 // checkStorage checks the nodes of the layout, and the quorums that they form.
 func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Node, joined *adminv2.Overview) {
 	if l == nil {
-		h.add("no-layout", "", "no layout was applied yet")
+		h.add("no-layout", "", "no layout has been applied yet")
 		return
 	}
 	h.Changing, h.StorageNodes = l.Joint(), len(l.Roles)
@@ -195,7 +195,7 @@ func (h *Health) checkStorageNode(n ops.Node, l *catalog.Layout, joined *adminv2
 		h.add("node-down", subjectOf(n), "%s node %s %s", n.Service, n.ID, describeDown(n, l, joined))
 		return
 	case n.Failing != "":
-		h.add("node-unwritable", subjectOf(n), "%s node %s takes no writes: %s", n.Service, n.ID, n.Failing)
+		h.add("node-unwritable", subjectOf(n), "%s node %s refuses writes: %s", n.Service, n.ID, n.Failing)
 	}
 	if n.AvailableBytes < min(n.TotalBytes/lowSpaceShare, lowSpaceBytes) {
 		h.add("disk-space", subjectOf(n), "the %s node on %s has less than %d %% of its disk space left", n.Service, n.Hostname, 100/lowSpaceShare)
@@ -212,7 +212,7 @@ func describeDown(n ops.Node, l *catalog.Layout, joined *adminv2.Overview) strin
 	text := "is down"
 	switch ring := l.Ring(n.Service); {
 	case !slices.Contains(ring.Nodes, n.ID):
-		text += " and holds nothing"
+		text += " and stores no data"
 	case ring.Joint() && !layouts.Holds(ring.Next, ring.Nodes, n.ID):
 		text += " and leaving"
 	case !layouts.Holds(ring.Assign, ring.Nodes, n.ID):
@@ -260,7 +260,7 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 		h.add("no-quorum", "", "%d of %d partitions have no quorum", n, h.Partitions)
 	}
 	if n := h.PartitionsReadable - h.PartitionsQuorum; n > 0 {
-		h.add("read-only", "", "%d of %d partitions can be read, but take no writes", n, h.Partitions)
+		h.add("read-only", "", "%d of %d partitions are read-only", n, h.Partitions)
 	}
 }
 
@@ -306,7 +306,7 @@ func (o *Ops) unmounted(l *catalog.Layout) (reasons []string) {
 		for _, n := range nodes {
 			same := heard && n.Hostname == was.Hostname && n.Dir == was.Dir || !heard && n.Zone == r.Zone
 			if n.Up && n.Service == r.Service && same && !hasRole[n.ID] && len(n.Replaces) == 0 {
-				reasons = append(reasons, fmt.Sprintf("%s node %s is new and holds nothing: if %s on %s is where node %s was, that disk is not mounted, or was moved: stop the process and bring the folder back",
+				reasons = append(reasons, fmt.Sprintf("%s node %s is new and empty: if %s on %s belonged to node %s, its disk is not mounted or was moved. Stop the process and restore the directory",
 					n.Service, n.ID, n.Dir, n.Hostname, r.Node))
 			}
 		}

@@ -205,7 +205,7 @@ func openStore(ctx context.Context, o rpc.Options, so control.StoreOptions) (sto
 // errStuck means that a disk failed while the control state was being moved. The process must
 // restart to find out which control group is current, and the control state cannot be changed until
 // then.
-var errStuck = errors.New("the move of the control state has failed halfway: start this machine again")
+var errStuck = errors.New("the move of the control state failed halfway: restart Hangar on this machine")
 
 // copyState copies the control state from the directory of a stopped NATS server into the given
 // store. Neither the source nor the destination may have other clients.

@@ -77,7 +77,7 @@ func (c *replicaCheck) step(ctx context.Context) error {
 	if wrongSince < wrongFor && stalledSince < stalledFor {
 		return nil
 	}
-	c.t.Logger.WarnContext(ctx, "the NATS servers of the control state are rebuilt from the machines' own copies", "because", why)
+	c.t.Logger.WarnContext(ctx, "rebuilt the NATS servers of the control state from the machines' local copies", "because", why)
 	return c.rebuild(ctx, group)
 }
 

@@ -188,7 +188,7 @@ func (h *Host) checkCaughtUp(ctx context.Context, srv *natsServer, hosts []machi
 		}
 	}
 	if !stay(current[0]) {
-		return errors.Join(errors.New("another machine has to lead first"), control.StepDown(ctx, nc))
+		return errors.Join(errors.New("another machine has to become the leader first"), control.StepDown(ctx, nc))
 	}
 	return nil
 }

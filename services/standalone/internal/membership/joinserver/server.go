@@ -82,9 +82,9 @@ func Start(g *lifecycle.Group, s *natsd.Server, self object.NodeID, o machines.O
 	if js.conn, err = rpc.Connect(g.Context(), login); err != nil {
 		return nil, err
 	}
-	g.Defer("connection of the door", func(context.Context) error { js.conn.Close(); return nil })
+	g.Defer("connection of the join server", func(context.Context) error { js.conn.Close(); return nil })
 	g.Go("joined machines", n.Run)
-	g.Go("news of joined machines", js.publishLists)
+	g.Go("updates of the machine list", js.publishLists)
 	if _, err := js.conn.Handle(listSubject, js.mergeList); err != nil {
 		return nil, err
 	}
@@ -170,7 +170,7 @@ func (js *Server) activate(ctx context.Context, cluster string) error {
 		return err
 	}
 	if known, _ := js.net.Cluster(); known.ID != cluster {
-		return fmt.Errorf("%s lists the machines of another cluster: stop the server and remove that folder", js.o.Dir)
+		return fmt.Errorf("%s lists the machines of another cluster: stop the server and remove that directory", js.o.Dir)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 // on its link.
 
 // ErrClone means that another process is running with this machine's key.
-var ErrClone = errors.New("this machine runs already: its data directory is a copy of one that is in use. " +
-	"To move the machine, stop the other one first. To add a machine, run hangar invite, and hangar join LINE here with an empty folder")
+var ErrClone = errors.New("this machine is already running: its data directory is a copy of one that is in use. To move the machine, stop " +
+	"the other one first. To add a machine, run hangar invite, and hangar join LINE here with an empty directory")
 
 const (
 	// cloneTimeout is how long a process may take to answer before a second process with the same

@@ -104,7 +104,7 @@ func (n *Network) DialJoinServer(ctx context.Context, name string) (net.Conn, er
 		return c, err
 	})
 	if err != nil && ctx.Err() == nil {
-		err = fmt.Errorf("no NATS server of the cluster is reached: %w", err)
+		err = fmt.Errorf("cannot reach any NATS server of the cluster: %w", err)
 	}
 	return c, err
 }
@@ -120,7 +120,7 @@ func (s *state) checkGuest(a joinRequest) error {
 	return Part{Services: a.Services}.Validate()
 }
 
-var errOtherCluster = errors.New("this folder belongs to another cluster than the one that invites: choose another folder")
+var errOtherCluster = errors.New("this directory belongs to a different cluster: choose another directory")
 
 // serviceList lists the services in p, without duplicates.
 func (p Part) serviceList() []string {

@@ -68,7 +68,7 @@ func peerID(s tls.ConnectionState) (id ID, err error) {
 // change.
 func tlsConfig(seed []byte) (id ID, conf *tls.Config, err error) {
 	if len(seed) != ed25519.SeedSize {
-		return id, nil, errors.New("the key of this machine is damaged")
+		return id, nil, errors.New("the key of this machine is corrupt")
 	}
 	key := ed25519.NewKeyFromSeed(seed)
 	public, _ := key.Public().(ed25519.PublicKey)

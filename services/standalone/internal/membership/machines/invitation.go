@@ -53,14 +53,14 @@ func (l Line) String() string {
 	return linePrefix + base64.RawURLEncoding.EncodeToString(append(b, sum[:checksumBytes]...))
 }
 
-var errMistyped = errors.New("this is not the whole line that hangar invite printed, or it was mistyped: copy all of it")
+var errMistyped = errors.New("the invitation is incomplete or mistyped: copy the whole line that hangar invite printed")
 
 // ParseLine decodes the result of Line.String.
 func ParseLine(s string) (l Line, err error) {
 	s = strings.TrimSpace(s)
 	if !strings.HasPrefix(s, linePrefix) {
 		if strings.HasPrefix(s, "hangar") && strings.Contains(s, "-") {
-			return l, errors.New("the invitation is of another version of Hangar: both machines need the same one")
+			return l, errors.New("the invitation is from another version of Hangar: both machines need the same version")
 		}
 		return l, errMistyped
 	}
@@ -112,16 +112,16 @@ func redeem(issued []invitation, secret []byte, id ID, now time.Time) ([]invitat
 			at = i
 		}
 	}
-	const another = "run hangar invite there again for another one"
+	const another = "run hangar invite there again for a new one"
 	switch {
 	case at < 0:
-		return nil, errors.New("the machine that invites does not know this invitation: " + another)
+		return nil, errors.New("the inviting machine does not know this invitation: " + another)
 	case issued[at].By != nil && *issued[at].By == id:
 		return issued, nil
 	case issued[at].By != nil:
-		return nil, errors.New("this invitation has let another machine in already: " + another)
+		return nil, errors.New("this invitation was already used by another machine: " + another)
 	case now.After(issued[at].Until):
-		return nil, fmt.Errorf("this invitation ended %v ago: %s", now.Sub(issued[at].Until).Round(time.Minute), another)
+		return nil, fmt.Errorf("this invitation expired %v ago: %s", now.Sub(issued[at].Until).Round(time.Minute), another)
 	}
 	issued = slices.Clone(issued)
 	issued[at].By = &id

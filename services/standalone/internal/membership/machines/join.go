@@ -56,7 +56,7 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 		return err
 	}
 	if s != nil && s.selfRemoved() {
-		return fmt.Errorf("%s is that of a machine that was removed from its cluster: choose an empty folder", o.Dir)
+		return fmt.Errorf("%s belongs to a machine that was removed from its cluster: choose an empty directory", o.Dir)
 	}
 	a := joinRequest{Secret: l.Secret, Name: o.Name, Zone: r.Zone, Services: r.Part.serviceList()}
 	if s != nil && s.Cluster != "" {
@@ -108,11 +108,11 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 func (s *state) rejoin(dir string, by ID, p Part) error {
 	switch {
 	case s.find(by) == nil:
-		return fmt.Errorf("%s belongs to another cluster than the one that invites: choose another folder", dir)
+		return fmt.Errorf("%s belongs to a different cluster: choose another directory", dir)
 	case p.equal(s.Part) || len(p.Services) == 0 && !p.Witness:
 		return nil
 	case !s.Unproposed || s.hasJoinServers():
-		return fmt.Errorf("%s has joined with other --services or --witness already: change its roles with hangar layout assign, or take the machine out and join with an empty folder", dir)
+		return fmt.Errorf("%s has already joined with different --services or --witness: change its roles with hangar layout assign, or remove the machine and join with an empty directory", dir)
 	}
 	s.Part = p
 	return s.write(dir)
@@ -140,14 +140,14 @@ func (n *Network) requestJoin(ctx context.Context, l Line, a joinRequest, notify
 		}
 		why := strings.ReplaceAll(err.Error(), "\n", "; ")
 		if ctx.Err() != nil || time.Since(began) > invitationLifetime {
-			return nil, fmt.Errorf("the machine that invites was not reached: %s", why)
+			return nil, fmt.Errorf("cannot reach the inviting machine: %s", why)
 		}
 		if why != last {
-			notify("The machine that invites is not reached yet: " + why + ". Trying again.")
+			notify("Cannot reach the inviting machine yet: " + why + ". Trying again.")
 			last = why
 		}
 		if err := patience.Sleep(ctx, joinRetryInterval); err != nil {
-			return nil, fmt.Errorf("the machine that invites was not reached: %s", why)
+			return nil, fmt.Errorf("cannot reach the inviting machine: %s", why)
 		}
 	}
 }

@@ -183,7 +183,7 @@ func TestMachinesFindEachOther(t *testing.T) {
 	if err := join(t, ob, line); err != nil {
 		t.Fatal(err)
 	}
-	if err := join(t, oc, line); err == nil || !strings.Contains(err.Error(), "let another machine in already") {
+	if err := join(t, oc, line); err == nil || !strings.Contains(err.Error(), "was already used by another machine") {
 		t.Fatalf("an invitation that was used: %v", err)
 	}
 	if err := join(t, oc, a.invite(t)); err != nil {
@@ -306,7 +306,7 @@ func TestWhoWasRemovedIsLockedOut(t *testing.T) {
 	if _, err := Open(options(c.dir, "c")); !errors.Is(err, ErrRemoved) {
 		t.Errorf("it starts again: %v", err)
 	}
-	if err := join(t, options(c.dir, "c"), a.invite(t)); err == nil || !strings.Contains(err.Error(), "choose an empty folder") {
+	if err := join(t, options(c.dir, "c"), a.invite(t)); err == nil || !strings.Contains(err.Error(), "choose an empty directory") {
 		t.Errorf("it joins with its old folder: %v", err)
 	}
 	d = start(t, options(d.dir, "d"))

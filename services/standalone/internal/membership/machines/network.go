@@ -105,7 +105,7 @@ func Open(o Options) (*Network, error) {
 		return nil, ErrRemoved
 	}
 	if s != nil && s.Cluster == "" {
-		return nil, fmt.Errorf("%s was about to join a cluster and has not: repeat the hangar join, or remove %s to begin a store of its own", o.Dir, File)
+		return nil, fmt.Errorf("%s has not finished joining a cluster: repeat hangar join, or remove %s to start a separate store", o.Dir, File)
 	}
 	n := newNetwork(o, s)
 	key := s
@@ -360,7 +360,7 @@ func (n *Network) ownAddrs() (all []string) {
 func CheckAddrs(addrs []string) error {
 	for _, a := range addrs {
 		if host, _, err := net.SplitHostPort(a); err != nil || host == "" {
-			return fmt.Errorf("%q is not an address: want a name or an address with a port, such as home.example.org:%d", a, Port)
+			return fmt.Errorf("%q is not an address: expected host:port, such as home.example.org:%d", a, Port)
 		}
 	}
 	return nil

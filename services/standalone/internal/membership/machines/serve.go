@@ -190,7 +190,7 @@ func (n *Network) admit(ctx context.Context, id ID, a joinRequest) reply {
 		}
 		switch m := s.find(id); {
 		case m != nil && m.Removed:
-			return errors.New("this machine was removed from the cluster: to join anew, begin with an empty folder")
+			return errors.New("this machine was removed from the cluster: to join again, start with an empty directory")
 		case m != nil: // two concurrent requests of the same machine
 			return nil
 		}

@@ -140,7 +140,7 @@ func sendHello(ctx context.Context, c net.Conn, h hello) (r reply, err error) {
 	case !stop():
 		err = ctx.Err()
 	case errors.Is(err, io.EOF):
-		err = errors.New("the other machine does not know this one, or no longer")
+		err = errors.New("the other machine does not recognize this one as a member")
 	case err == nil && r.Removed:
 		err = ErrRemoved
 	case err == nil && r.Clone:

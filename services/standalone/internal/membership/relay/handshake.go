@@ -92,10 +92,10 @@ func (e *handshakeConn) expect(word string) (fields, error) {
 			return f, nil
 		}
 		if why, ok := bytes.CutPrefix(line, []byte("-ERR ")); ok {
-			return nil, refusal{fmt.Errorf("the server says %.200q", bytes.TrimSpace(why))}
+			return nil, refusal{fmt.Errorf("the server replied %.200q", bytes.TrimSpace(why))}
 		}
 		if !bytes.Equal(line, []byte("PING\r\n")) {
-			return nil, refusal{fmt.Errorf("%s did not come: the other side is no NATS server, or only one of the two has HANGAR_NATS_CLUSTER_CA", word)}
+			return nil, refusal{fmt.Errorf("did not receive %s: the peer is not a NATS server, or only one side has HANGAR_NATS_CLUSTER_CA", word)}
 		}
 	}
 }
@@ -269,7 +269,7 @@ func (n gossipRewriter) Write(raw []byte) (int, error) {
 	third.User = n.m.secret
 	at, err := n.m.forwarder(third)
 	if err != nil {
-		n.m.log.WarnContext(n.m.ctx, "a NATS server that HANGAR_NATS_ROUTES does not name is not called", "server", third.Host, "reason", err)
+		n.m.log.WarnContext(n.m.ctx, "not connecting to a NATS server that is not in HANGAR_NATS_ROUTES", "server", third.Host, "reason", err)
 		return len(raw), nil
 	}
 	_, port, _ := strings.Cut(at, ":")

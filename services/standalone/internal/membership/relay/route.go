@@ -53,7 +53,7 @@ const (
 )
 
 // ErrSilent means that the other machine has sent nothing for too long.
-var ErrSilent = errors.New("the other machine is silent")
+var ErrSilent = errors.New("the other machine does not respond")
 
 // Peer groups the routes to one other machine. The zero value is ready for use. A Peer is safe for
 // concurrent use.
@@ -126,7 +126,7 @@ func (m *Peer) closeSilent() {
 		quiet := time.Since(r.lastReceived)
 		r.mu.Unlock()
 		if quiet > silenceTimeout/2 {
-			r.cancel(errors.New("another route to the machine is silent"))
+			r.cancel(errors.New("another route to the machine has timed out"))
 		}
 	}
 }

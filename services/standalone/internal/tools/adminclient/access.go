@@ -79,11 +79,11 @@ func Find(g Given, environ []string) (Access, error) {
 		kept, err := datadir.ReadAccess(dir)
 		switch {
 		case errors.Is(err, fs.ErrNotExist) && g.Dir != "" && (a.Endpoint == "" || a.Token == ""):
-			return a, fmt.Errorf("%s is no data directory of a server that has run here: it holds no %s", dir, datadir.AccessFile)
+			return a, fmt.Errorf("%s is not the data directory of a server: it has no %s", dir, datadir.AccessFile)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return a, err
 		case kept.Guest && a.Endpoint == "":
-			return a, errors.New("this machine has joined a cluster of separate processes and has no Admin API: type the command where hangar invite was typed, or give --endpoint and --token")
+			return a, errors.New("this machine has joined a cluster of separate processes and has no Admin API: run the command where you ran hangar invite, or pass --endpoint and --token")
 		}
 		if a.Endpoint == "" {
 			a.Endpoint, a.Certificate = kept.AdminEndpoint, kept.Certificate
@@ -98,7 +98,7 @@ func Find(g Given, environ []string) (Access, error) {
 		a.Endpoint = "http://" + a.Endpoint
 	}
 	if a.Token == "" {
-		return a, &Error{Status: 401, Message: fmt.Sprintf("no admin token: give --token, set HANGAR_ADMIN_TOKEN or HANGAR_ADMIN_TOKEN_FILE, or name the data directory of a server on this machine with --data (it holds %s)", filepath.Join("DIR", datadir.AccessFile))}
+		return a, &Error{Status: 401, Message: fmt.Sprintf("no admin token: pass --token, set HANGAR_ADMIN_TOKEN or HANGAR_ADMIN_TOKEN_FILE, or name the data directory of a server on this machine with --data (it holds %s)", filepath.Join("DIR", datadir.AccessFile))}
 	}
 	return a, nil
 }

@@ -102,7 +102,7 @@ type Answer struct {
 // Decode reads the answer into v.
 func (a Answer) Decode(v any) error {
 	if err := json.Unmarshal(a.JSON, v); err != nil {
-		return fmt.Errorf("the answer is not what this version of hangar expects: %w", err)
+		return fmt.Errorf("this version of hangar cannot decode the response: %w", err)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (a Answer) Decode(v any) error {
 // Write prints the answer, indented.
 func (a Answer) Write(w io.Writer) error {
 	if !json.Valid(a.JSON) {
-		return errors.New("the answer is no JSON")
+		return errors.New("the response is not JSON")
 	}
 	return terminal.WriteJSON(w, json.RawMessage(a.JSON), "  ")
 }
@@ -156,7 +156,7 @@ func (c *Client) Raw(parent context.Context, r Request) ([]byte, http.Header, er
 		return nil, nil, c.unanswered(parent, r, err)
 	}
 	if len(body) > maxAnswer {
-		return nil, nil, fmt.Errorf("%s: the answer is larger than %d bytes", r.Operation, maxAnswer)
+		return nil, nil, fmt.Errorf("%s: the response is larger than %d bytes", r.Operation, maxAnswer)
 	}
 	if resp.StatusCode/100 != 2 {
 		return nil, nil, failure(r.Operation, resp.StatusCode, body)
@@ -182,7 +182,7 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 	}
 	req, err := http.NewRequestWithContext(ctx, r.Method, address, body)
 	if err != nil {
-		return nil, &Error{Operation: r.Operation, Message: fmt.Sprintf("%q is no address of an Admin API", c.Endpoint)}
+		return nil, &Error{Operation: r.Operation, Message: fmt.Sprintf("%q is not a valid Admin API address", c.Endpoint)}
 	}
 	req.Header.Set("Authorization", "Bearer "+c.Token)
 	if body != nil {

@@ -14,7 +14,7 @@ import (
 func (c *Client) Console(ctx context.Context, to any) string {
 	if terminal.Is(to) {
 		if link, err := c.ConsoleLink(ctx); err == nil { // otherwise fall back to the plain URL
-			return link + "  (signs in once)"
+			return link + "  (one-time sign-in link)"
 		}
 	}
 	return strings.TrimSuffix(c.Endpoint, "/") + "/console/"

@@ -51,13 +51,13 @@ func failure(op string, status int, body []byte) *Error {
 	}
 	switch {
 	case e.Refused():
-		e.Message = fmt.Sprintf("the admin token is wrong or does not allow %s: give another one with --token or HANGAR_ADMIN_TOKEN", op)
+		e.Message = fmt.Sprintf("the admin token is wrong or does not allow %s: pass another one with --token or HANGAR_ADMIN_TOKEN", op)
 	case bytes.HasPrefix(body, []byte(certificate.PlainHTTPMessage)):
 		e.Message = "the Admin API serves HTTPS: begin --endpoint or HANGAR_ADMIN_ENDPOINT with https://, or name the server's data directory with --data"
 	case status == http.StatusNotImplemented:
 		e.Message = fmt.Sprintf("this cluster does not offer %s: it may run an older version", op)
 	case e.Message == "" && status < http.StatusInternalServerError: // such as S3's port
-		e.Message = "what answers there is not the Admin API: look at --endpoint and HANGAR_ADMIN_ENDPOINT"
+		e.Message = "the endpoint is not an Admin API: check --endpoint and HANGAR_ADMIN_ENDPOINT"
 	case e.Message == "":
 		e.Message = fmt.Sprintf("%s: status %d: %.200s", op, status, bytes.TrimSpace(body))
 	}
@@ -70,7 +70,7 @@ func (c *Client) unanswered(ctx context.Context, r Request, err error) error {
 	dial, ok := errors.AsType[*net.OpError](err)
 	switch sent := !ok || dial.Op != "dial"; {
 	case sent && r.Method == http.MethodPost:
-		e.Message = fmt.Sprintf("no answer from the Admin API at %s: %v; what was asked may have been done: look before you repeat it", c.Endpoint, cause(err))
+		e.Message = fmt.Sprintf("no response from the Admin API at %s: %v; the request may have taken effect: check before you repeat it", c.Endpoint, cause(err))
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case neterr.IsConnRefused(err):

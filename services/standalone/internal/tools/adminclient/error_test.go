@@ -48,7 +48,7 @@ func TestWithoutAnAnswerAChangeMayHaveBeenMade(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := c.client.Call(t.Context(), Request{Method: c.method, Operation: "CreateKey", Body: struct{}{}})
 			e, ok := errors.AsType[*Error](err)
-			if !ok || !e.Unreachable() || strings.Contains(e.Error(), "may have been done") != c.maybe {
+			if !ok || !e.Unreachable() || strings.Contains(e.Error(), "may have taken effect") != c.maybe {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -69,7 +69,7 @@ func TestFailureIsOneLine(t *testing.T) {
 		{404, `{"code":"NoSuchBucket","message":"no such bucket"}`, "no such bucket"},
 		{403, `{"code":"AccessDenied","message":"no"}`, "the admin token is wrong or does not allow ListKeys"},
 		{501, `{"message":"x"}`, "this cluster does not offer ListKeys"},
-		{400, "<Error><Code>InvalidArgument</Code></Error>", "what answers there is not the Admin API"},
+		{400, "<Error><Code>InvalidArgument</Code></Error>", "the endpoint is not an Admin API"},
 		{502, "<html>\nBad gateway", "ListKeys: status 502: <html>"},
 	} {
 		e := failure("ListKeys", c.status, []byte(c.body))

@@ -43,7 +43,7 @@ func TestConflictsWithTheStoreChangeNothing(t *testing.T) {
 	s.apply("buckets: {locked: {objectLock: {}}, two: {aliases: [names]}}", plain)
 	before := s.records()
 	for text, want := range map[string]string{
-		"locked: {versioning: Suspended}":         "f.yaml:3:24: buckets.locked.versioning: the bucket cannot take this",
+		"locked: {versioning: Suspended}":         "f.yaml:3:24: buckets.locked.versioning: invalid setting for this bucket",
 		"locked: {aliases: [two]}":                "two is a name of another bucket",
 		"two: {}\n  names: {}":                    "names and two are the same bucket",
 		"two: {permissions: {nobody: [read]}}":    `f.yaml:3:23: buckets.two.permissions.nobody: there is no access key with the id "nobody"`,

@@ -36,7 +36,7 @@ func (b *bucketPlan) planSettings() error {
 			continue
 		}
 		if err := applyfile.Set(&result, name, value); err != nil {
-			return b.file.Errorf(b.path.With(name), "the bucket cannot take this: %v", err)
+			return b.file.Errorf(b.path.With(name), "invalid setting for this bucket: %v", err)
 		}
 		if err := b.checkSupport(name); err != nil {
 			return err

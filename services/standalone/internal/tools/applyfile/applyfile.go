@@ -51,9 +51,9 @@ type Folder struct {
 
 // Bucket declares a bucket.
 type Bucket struct {
-	Aliases      []string                `json:"aliases" desc:"Further global names"`
+	Aliases      []string                `json:"aliases" desc:"Additional global aliases"`
 	Permissions  map[string][]Permission `json:"permissions" desc:"Permissions by access key id"`
-	LocalAliases map[string][]string     `json:"localAliases" desc:"Names that only one key sees, by access key id"`
+	LocalAliases map[string][]string     `json:"localAliases" desc:"Local aliases, by access key id"`
 	History      string                  `json:"history" desc:"How long overwritten and deleted objects are kept, such as 30d, or forever. Enables versioning, and adds a lifecycle rule"`
 	// HistoryDays is the parsed History, or 0 for forever.
 	HistoryDays int32 `json:"-"`

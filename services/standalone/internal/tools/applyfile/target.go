@@ -17,7 +17,7 @@ import (
 // Target declares a replication target of a bucket.
 type Target struct {
 	URL         string              `json:"url" desc:"Bucket of another store, such as https://s3.example.org/photos"`
-	Region      string              `json:"region" desc:"Region of that store; by default the store is asked"`
+	Region      string              `json:"region" desc:"Region of that store; detected by default"`
 	AccessKeyID string              `json:"accessKeyId" desc:"Access key of that store"`
 	Secret      *Secret             `json:"secret" desc:"Where to read the secret key of that store"`
 	CA          string              `json:"ca" desc:"Certificates in PEM to trust instead of the system's"`

@@ -149,7 +149,7 @@ func (r *Runner) backUp(ctx context.Context, s schedule, began time.Time) error 
 	if r.ConfirmTime != nil {
 		if _, err := r.ConfirmTime(ctx); err != nil {
 			options.Keep = 0
-			r.Log.WarnContext(ctx, "old backups are not pruned", "error", err)
+			r.Log.WarnContext(ctx, "cannot prune old backups", "error", err)
 		}
 	}
 	taken, err := backup.Take(ctx, backup.Store{API: r.API}, repository, options)

@@ -25,13 +25,13 @@ func checkRepository(ctx context.Context, p Repository) (format int, err error) 
 	}
 	switch err = asDamage(ctx, infoFile, err); {
 	case errors.Is(err, errMissingFile):
-		err = fmt.Errorf("%s %w: is the disk there? The first one is made with hangar backup %s --new", p, ErrNoRepository, quoted(p.String()))
+		err = fmt.Errorf("%s %w: is the disk mounted? Create the first backup with hangar backup %s --new", p, ErrNoRepository, quoted(p.String()))
 	case isDamage(err):
 		err = fmt.Errorf("%s: %w", p, err)
 	case err != nil:
 		return 0, err
 	case a.Format > formatVersions:
-		return 0, fmt.Errorf("%s holds backups of format %d, this version of hangar knows %d", p, a.Format, formatVersions)
+		return 0, fmt.Errorf("%s holds backups of format %d, but this version of hangar supports %d", p, a.Format, formatVersions)
 	case a.Key == key:
 		return a.Format, nil
 	case key == "":

@@ -98,7 +98,7 @@ func listAudit(c *command.CLI, cmd *cobra.Command, q url.Values) error {
 			}
 		}
 		if found += len(page.Entries); found == 0 && page.Next == "" && !c.JSON() {
-			p.Line("No entries: --since looks further back")
+			p.Line("No entries: use --since to search further back")
 			if q.Has("log") {
 				p.Line("Requests are recorded only where gateways have HANGAR_AUDIT_REQUESTS=writes or all")
 			}
@@ -113,7 +113,7 @@ func listAudit(c *command.CLI, cmd *cobra.Command, q url.Values) error {
 func printEntry(p *terminal.Page, e *audit.Entry) {
 	at := terminal.Faint(e.Time.Local().Format(time.DateTime))
 	if e.Operation == audit.OperationLost {
-		p.Line(at, "  ", terminal.Bad(terminal.Count(e.Lost)+" entries before this one could not be kept"))
+		p.Line(at, "  ", terminal.Bad(terminal.Count(e.Lost)+" entries before this one could not be recorded"))
 		return
 	}
 	who := cmp.Or(e.Name, e.Key, e.Token, "anonymous")

@@ -72,7 +72,7 @@ exists.`,
 
 func printRoutes(p *terminal.Page, all adminv2.EventRoutes) {
 	if len(all.Targets) == 0 {
-		p.Line("No targets are known: set HANGAR_EVENT_TARGETS")
+		p.Line("No targets are configured: set HANGAR_EVENT_TARGETS")
 	} else {
 		p.Line("Targets: ", strings.Join(all.Targets, ", "))
 	}

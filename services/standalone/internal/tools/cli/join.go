@@ -22,7 +22,7 @@ func inviteCommand(c *command.CLI) *cobra.Command {
 	var addrs []string
 	var storageOnly bool
 	cmd := &cobra.Command{
-		Use: "invite", GroupID: "cluster", Short: "Print an invitation with which another machine joins", Args: cobra.NoArgs,
+		Use: "invite", GroupID: "cluster", Short: "Print an invitation for another machine to join", Args: cobra.NoArgs,
 		Long: `Print a hangar join command with an invitation for another machine. The invitation
 admits one machine and expires after an hour. That machine gets all data and all
 keys, so keep the invitation secret.
@@ -95,7 +95,7 @@ func joinCommand(c *command.CLI, s Servers) *cobra.Command {
 whole store in this process, as hangar server does. For later starts, use hangar
 server --data DIR. DIR defaults to ./data. An interrupted join can be repeated.
 
-The machine stores nothing until its part of the layout is applied: see hangar
+The machine stores nothing until its role in the layout is applied: see hangar
 layout preview.
 
 A machine that joins a cluster of separate processes runs no admin service. Run
@@ -133,11 +133,11 @@ func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) err
 	}
 	switch {
 	case dir != "" && dir != packageDir:
-		return command.UsageError(fmt.Errorf("the service of the package keeps its data in %s: leave --data out", packageDir))
+		return command.UsageError(fmt.Errorf("the packaged service stores its data in %s: omit --data", packageDir))
 	case !installed:
-		return errors.New("no service of Hangar is installed here: install the package first, or join without --package")
+		return errors.New("the Hangar service is not installed: install the package first, or join without --package")
 	case os.Geteuid() != 0:
-		return errors.New("only root can start the service: type sudo before the command")
+		return errors.New("only root can start the service: run the command with sudo")
 	}
 	if err := s.Join(cmd.Context(), packageDir, o); err != nil {
 		return err
@@ -149,8 +149,8 @@ func joinAsPackage(cmd *cobra.Command, s Servers, dir string, o JoinOptions) err
 	}
 	apply := "sudo hangar --data " + packageDir + " layout apply"
 	if a, err := datadir.ReadAccess(packageDir); err == nil && a.Guest {
-		apply = "hangar layout apply    # where hangar invite was typed"
+		apply = "hangar layout apply    # where you ran hangar invite"
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "This machine belongs to the cluster now, and its service is starting. It stores nothing until its part is applied:\n  %s\n", apply)
+	fmt.Fprintf(cmd.OutOrStdout(), "This machine has joined the cluster, and its service is starting. It stores nothing until its role is applied:\n  %s\n", apply)
 	return nil
 }

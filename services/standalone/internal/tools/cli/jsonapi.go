@@ -59,16 +59,16 @@ parameters and a body, pass the body as the member "body".`,
 func rawRequest(op string, text []byte) (adminclient.Request, error) {
 	r := adminclient.Request{Method: http.MethodPost, Operation: op, Body: json.RawMessage(text)}
 	if strings.Trim(op, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" || op == "" {
-		return r, fmt.Errorf("%q is no operation: want one such as GetClusterStatus", op)
+		return r, fmt.Errorf("%q is not an operation name such as GetClusterStatus", op)
 	}
 	if !json.Valid(text) {
-		return r, fmt.Errorf("the parameters are no JSON: want such as '{\"id\": \"…\"}'")
+		return r, fmt.Errorf("the parameters are not valid JSON: expected an object such as '{\"id\": \"…\"}'")
 	}
 	var members map[string]json.RawMessage
 	isObject := json.Unmarshal(text, &members) == nil
 	tells := admin.Operations()[op] == http.MethodGet
 	if tells && !isObject {
-		return r, fmt.Errorf("%s wants its parameters as an object", op)
+		return r, fmt.Errorf("the parameters of %s must be a JSON object", op)
 	}
 	query := url.Values{}
 	rest := 0

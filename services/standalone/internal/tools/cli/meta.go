@@ -42,11 +42,11 @@ that hangar restore can fill it from a backup.`,
 				if err := s.MetaRestoreEmpty(empty, to); err != nil {
 					return err
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "%s is metadata node %s, which knows of no object: start it, then bring them back at once with hangar restore.\n", to, empty)
+				fmt.Fprintf(cmd.OutOrStdout(), "%s is metadata node %s, with no objects: start it, then run hangar restore immediately.\n", to, empty)
 				return nil
 			}
 			if from == "" || to == "" {
-				return command.UsageError(errors.New("say from which snapshot and to where: hangar meta restore --from SNAPSHOT --to DIR"))
+				return command.UsageError(errors.New("specify the snapshot and the destination: hangar meta restore --from SNAPSHOT --to DIR"))
 			}
 			node, err := s.MetaRestore(from, to, lastCopy)
 			if err != nil {

@@ -25,7 +25,7 @@ func minioCommand(c *command.CLI, s Servers) *cobra.Command {
 		Example: "  MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=12345678 hangar minio server /data --console-address :9001\n  hangar --data /data status",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Equal(args, []string{"--version"}) || slices.Equal(args, []string{"-v"}) {
-				_, err := fmt.Fprintln(cmd.OutOrStdout(), "hangar version", cmd.Root().Version, "in MinIO's place")
+				_, err := fmt.Fprintln(cmd.OutOrStdout(), "hangar version", cmd.Root().Version, "as a replacement for MinIO")
 				return err
 			}
 			err := s.MinIO(cmd.Context(), args)

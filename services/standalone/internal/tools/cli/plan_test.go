@@ -8,7 +8,7 @@ import (
 
 func TestPlanWithoutACluster(t *testing.T) {
 	out, err := run(t, "plan", "4TB", "4TB", "8TB")
-	if err != nil || !strings.HasPrefix(out, "4.0 TB of objects fit in, each in 3 copies.") || !strings.Contains(out, "4.0 TB stay empty") {
+	if err != nil || !strings.HasPrefix(out, "4.0 TB of usable capacity with 3 copies.") || !strings.Contains(out, "4.0 TB unused") {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	for _, args := range []string{"4 4 8", "4, 4, 8 TB", "4 TB 4 TB 8 TB", "4tb,4tb,8tb", "4,4,8", "4,4,8TB"} { // informal spellings of the same plan

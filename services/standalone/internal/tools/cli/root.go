@@ -135,13 +135,13 @@ func finish(cmd *cobra.Command) {
 				return nil
 			}
 			if hint := hintFor(cmd, args); hint != "" {
-				return hintError{fmt.Errorf("%q is no command of %s: %s", args[0], cmd.CommandPath(), hint)}
+				return hintError{fmt.Errorf("%q is not a command of %s: %s", args[0], cmd.CommandPath(), hint)}
 			}
 			near := ""
 			if all := cmd.SuggestionsFor(args[0]); len(all) > 0 {
 				near = ", but " + strings.Join(all, " or ") + " is"
 			}
-			return fmt.Errorf("%q is no command of %s%s", args[0], cmd.CommandPath(), near)
+			return fmt.Errorf("%q is not a command of %s%s", args[0], cmd.CommandPath(), near)
 		}
 		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	}
@@ -187,13 +187,13 @@ func misuse(cmd *cobra.Command, err error) string {
 		return strings.Join(names[:last], ", ") + and + names[last]
 	}
 	if found := flagRequired.FindStringSubmatch(why); found != nil {
-		return "say " + flags(found, " and ")
+		return "specify " + flags(found, " and ")
 	}
 	if found := oneRequired.FindStringSubmatch(why); found != nil {
-		return "say " + flags(found, " or ")
+		return "specify " + flags(found, " or ")
 	}
 	if found := oneTooMany.FindStringSubmatch(why); found != nil {
-		return flags(found, " and ") + " exclude each other"
+		return flags(found, " and ") + " are mutually exclusive"
 	}
 	if wrongCount.MatchString(why) {
 		usage := cmd.Use
@@ -216,7 +216,7 @@ func serverCommand(c *command.CLI, s Servers) *cobra.Command {
 		Example: "  hangar server --data /var/lib/hangar\n  HANGAR_S3_ADDR=:9000 HANGAR_DEFAULT_BUCKET=photos hangar server --data ./data",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.Dir() == "" {
-				return command.UsageError(fmt.Errorf("say where to keep data: hangar server --data DIR"))
+				return command.UsageError(fmt.Errorf("specify a data directory: hangar server --data DIR"))
 			}
 			return s.Server(cmd.Context(), c.Dir())
 		},
@@ -234,7 +234,7 @@ DIR/cluster.json lists addresses and process ids. Ctrl-C stops everything.`,
 		Example: "  hangar dev --meta 3 --blocks 3 --gateways 2 --data ./dev\n  hangar --data ./dev status",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.Dir() == "" {
-				return command.UsageError(fmt.Errorf("say where to keep data: hangar dev --data DIR"))
+				return command.UsageError(fmt.Errorf("specify a data directory: hangar dev --data DIR"))
 			}
 			o.Dir = c.Dir()
 			return s.Dev(cmd.Context(), o)
@@ -257,7 +257,7 @@ func natsCommand(c *command.CLI, s Servers) *cobra.Command {
 		Example: "  HANGAR_NATS_TOKEN_FILE=/etc/hangar/nats hangar nats --data /var/lib/hangar-nats --listen 10.0.0.1:4222",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if c.Dir() == "" {
-				return command.UsageError(fmt.Errorf("say where to keep data: hangar nats --data DIR"))
+				return command.UsageError(fmt.Errorf("specify a data directory: hangar nats --data DIR"))
 			}
 			return s.NATS(cmd.Context(), c.Dir(), listen)
 		},

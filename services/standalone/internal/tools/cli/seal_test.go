@@ -48,7 +48,7 @@ func TestNewSealKeys(t *testing.T) {
 	if err := os.WriteFile(file, []byte("a letter to a friend"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := run(file); err == nil || !strings.Contains(err.Error(), "stays as it is") {
+	if _, err := run(file); err == nil || !strings.Contains(err.Error(), "was not changed") {
 		t.Errorf("a key was added to a letter: %v", err)
 	}
 }

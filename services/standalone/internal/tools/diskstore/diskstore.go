@@ -112,7 +112,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
-		err = &s3Error{http.StatusMethodNotAllowed, "MethodNotAllowed", "the drives are only read"}
+		err = &s3Error{http.StatusMethodNotAllowed, "MethodNotAllowed", "the drives are read-only"}
 	case bucket == "":
 		err = s.listBuckets(w)
 	case !slices.Contains(s.buckets, bucket):

@@ -47,7 +47,7 @@ func Expand(arg string) (all []string, err error) {
 	for n := first; n <= last; n++ {
 		rest, err := Expand(fmt.Sprintf("%s%0*d%s", arg[:at[0]], len(low), n, arg[at[1]:]))
 		if all = append(all, rest...); err != nil || len(all) > limit {
-			return nil, errors.Join(err, fmt.Errorf("%s names too many folders", arg))
+			return nil, errors.Join(err, fmt.Errorf("%s names too many directories", arg))
 		}
 	}
 	return all, nil

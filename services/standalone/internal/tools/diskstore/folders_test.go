@@ -62,7 +62,7 @@ func TestOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := Open([]string{dir}, ""); err == nil || !strings.Contains(err.Error(), "no drive of MinIO") {
+	if _, err := Open([]string{dir}, ""); err == nil || !strings.Contains(err.Error(), "not a MinIO drive") {
 		t.Errorf("an empty folder: %v", err)
 	}
 	if _, err := Open([]string{dir}, "no key"); err == nil || !strings.Contains(err.Error(), "MINIO_KMS_SECRET_KEY") {

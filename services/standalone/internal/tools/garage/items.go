@@ -26,7 +26,7 @@ import (
 // The outcomes of a K2V item.
 var (
 	itemCopied  = ledger.Outcome{Status: ledger.Done, Reason: "K2V items copied"}
-	itemSame    = ledger.Outcome{Status: ledger.Done, Reason: "K2V items there before"}
+	itemSame    = ledger.Outcome{Status: ledger.Done, Reason: "K2V items already present"}
 	itemDeleted = ledger.Outcome{Status: ledger.Done, Reason: "K2V items deleted"}
 	itemExtra   = ledger.Outcome{Status: ledger.Skipped, Reason: "K2V items only in Hangar (--delete removes them)"}
 	itemDiffers = ledger.Outcome{Status: ledger.Failed, Reason: "K2V items differ, and Hangar's may be newer (--overwrite takes Garage's)"}

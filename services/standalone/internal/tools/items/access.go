@@ -46,7 +46,7 @@ func (a access) find(dir, ca string, environ []string) (access, error) {
 	if dir != "" {
 		kept, err := inDir(dir)
 		if errors.Is(err, fs.ErrNotExist) {
-			return a, fmt.Errorf("%s is no data directory of a server that has run here: it holds no %s", dir, datadir.AccessFile)
+			return a, fmt.Errorf("%s is not the data directory of a server: it has no %s", dir, datadir.AccessFile)
 		}
 		if err != nil {
 			return a, err
@@ -73,7 +73,7 @@ func (a access) find(dir, ca string, environ []string) (access, error) {
 	case a.keyID == "" && a.secret == "":
 		return a, hint{"no S3 key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name the data directory of a server on this machine with --data; hangar key create NAME makes a key, and hangar bucket allow BUCKET NAME --read --write lets it use a bucket", k2v.ErrDenied}
 	case a.keyID == "" || a.secret == "":
-		return a, wrong("half of an S3 key is given: both the access key and the secret key are needed, by flags or by variables")
+		return a, wrong("incomplete S3 credentials: set both the access key and the secret key, with flags or environment variables")
 	}
 	return a, nil
 }

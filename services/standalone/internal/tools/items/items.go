@@ -121,7 +121,7 @@ func (a *app) explain(c *k2v.Client, err error) error {
 	var text string
 	switch {
 	case errors.Is(err, k2v.ErrIndeterminate):
-		text = fmt.Sprintf("%s; look at it before you repeat it: repeating it is safe unless somebody else writes the same items", e)
+		text = fmt.Sprintf("%s; check the result first: repeating the command is safe unless another client writes the same items", e)
 	case errors.Is(err, k2v.ErrNoBucket):
 		text = fmt.Sprintf("there is no bucket %q: see hangar bucket list", c.Bucket())
 	case errors.Is(err, k2v.ErrDenied) && strings.Contains(e.Message, "hangar bucket allow"):

@@ -73,7 +73,7 @@ func (a *app) listItems(cmd *cobra.Command, c *k2v.Client, l listing) error {
 	if a.JSON() {
 		return writeArray(cmd, all, l.limit, func(i k2v.Item) any { return lineOf(i) })
 	}
-	t := terminal.NewTable("SORT KEY", "HOLDS", ">SIZE", "BEGINS WITH")
+	t := terminal.NewTable("SORT KEY", "VALUES", ">SIZE", "BEGINS WITH")
 	more, err := upTo(all, l.limit, func(i k2v.Item) {
 		t.Row(i.SortKey, state(i), terminal.Bytes(size(i)), first(i, shortPreview))
 	}, func(i k2v.Item) string { return i.SortKey })
@@ -90,7 +90,7 @@ func (a *app) table(cmd *cobra.Command, t *terminal.Table, none, more string, er
 	p.List(t, none)
 	if more != "" {
 		p.Line()
-		p.Line(terminal.Faint("There is more: go on with --start "), more, terminal.Faint(", or raise --limit"))
+		p.Line(terminal.Faint("There are more: continue with --start "), more, terminal.Faint(", or raise --limit"))
 	}
 	return p.Flush()
 }

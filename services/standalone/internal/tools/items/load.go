@@ -40,7 +40,7 @@ the loaded ones as a conflict; --replace replaces them.`,
 				return err
 			}
 			if replace {
-				if err := a.Confirm(cmd, "Replace other values that items have now by those of "+args[1]+"?"); err != nil {
+				if err := a.Confirm(cmd, "Replace the current values of items with the values in "+args[1]+"?"); err != nil {
 					return err
 				}
 			}
@@ -57,7 +57,7 @@ the loaded ones as a conflict; --replace replaces them.`,
 			return a.done(cmd, map[string]int64{"items": l.items, "written": l.written, "present": l.present}, "Loaded "+l.loaded())
 		},
 	}
-	cmd.Flags().BoolVar(&replace, "replace", false, "replace other values that items have now")
+	cmd.Flags().BoolVar(&replace, "replace", false, "replace the current values of existing items")
 	return a.Dangerous(cmd)
 }
 
@@ -164,16 +164,16 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 
 func parse(text []byte) (wanted, error) {
 	if !utf8.Valid(text) {
-		return wanted{}, errors.New("no text in UTF-8 or UTF-16: save the file as UTF-8")
+		return wanted{}, errors.New("not UTF-8 or UTF-16 text: save the file as UTF-8")
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	var in line
 	if err := d.Decode(&in); err != nil {
-		return wanted{}, fmt.Errorf("no item of a dump: %w", err)
+		return wanted{}, fmt.Errorf("invalid dump entry: %w", err)
 	}
 	if d.More() || in.PartitionKey == "" || len(in.Values) == 0 {
-		return wanted{}, errors.New(`no item of a dump: want {"pk": …, "sk": …, "v": [one or more]}`)
+		return wanted{}, errors.New(`invalid dump entry: want {"pk": …, "sk": …, "v": [one or more]}`)
 	}
 	w := wanted{in.PartitionKey, in.SortKey, nil}
 	for _, v := range in.Values {
@@ -181,7 +181,7 @@ func parse(text []byte) (wanted, error) {
 		if v != nil {
 			var err error
 			if value, err = base64.StdEncoding.DecodeString(*v); err != nil {
-				return wanted{}, fmt.Errorf("a value is no base64: %w", err)
+				return wanted{}, fmt.Errorf("a value is not valid base64: %w", err)
 			}
 		}
 		w.values = append(w.values, value)

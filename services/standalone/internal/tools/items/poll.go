@@ -40,7 +40,7 @@ resume, pass that value to --seen, or an item's token "ct" to --causality.`,
 				return wrong("a sort key and --causality are for one item, --prefix, --start, --end and --seen for several")
 			}
 			if f.timeout < time.Second || f.timeout > maxPoll {
-				return wrong("--timeout is from 1s to 10m; --follow waits for as long as you like")
+				return wrong("--timeout must be between 1s and 10m; --follow waits indefinitely")
 			}
 			c, err := a.client(cmd, args[0])
 			if err != nil {

@@ -152,7 +152,7 @@ func valueOf(cmd *cobra.Command, arg []string, file string) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) > maxValue {
-		return nil, wrong("the value is larger than %s: values are small things", terminal.Bytes(maxValue))
+		return nil, wrong("the value is larger than %s: store large data as an S3 object", terminal.Bytes(maxValue))
 	}
 	return b, nil
 }
@@ -185,7 +185,7 @@ the items that --prefix, --start and --end select.`,
 			// What is to spare something must not delete everything.
 			for _, bound := range []string{"causality", "prefix", "start", "end"} {
 				if f := cmd.Flags().Lookup(bound); f.Changed && f.Value.String() == "" {
-					return wrong("--%s is empty, perhaps a variable that is not set: leave it out if it is not to limit what is deleted", bound)
+					return wrong("--%s is empty, perhaps from an unset variable: omit it to delete without that limit", bound)
 				}
 			}
 			c, err := a.client(cmd, args[0])

@@ -27,7 +27,7 @@ const (
 
 // errHidden means that the source withholds data of an object. Without Options.Partial the object
 // is then not copied, because later runs would mistake the incomplete copy for a complete copy.
-var errHidden = errors.New("the source does not tell it")
+var errHidden = errors.New("the source does not report it")
 
 // readError is a failure to read a setting or an attribute from the source. The failure may be
 // transient.
@@ -37,7 +37,7 @@ type readError struct {
 }
 
 func (u *readError) Error() string {
-	return "the source does not tell " + u.what + ": " + remote.Text(u.error)
+	return "the source does not report " + u.what + ": " + remote.Text(u.error)
 }
 func (u *readError) Unwrap() error { return u.error }
 
@@ -98,7 +98,7 @@ func (m *migration) handleDenied(what, right string, err error) error {
 		return &readError{what, err}
 	}
 	if !m.o.Partial {
-		return fmt.Errorf("%w: %s (%s); allow the key %s, or copy without by --partial", errHidden, what, remote.Text(err), right)
+		return fmt.Errorf("%w: %s (%s); allow the key %s, or skip them with --partial", errHidden, what, remote.Text(err), right)
 	}
 	m.recordSetting(SettingMissing, what, "the key may not read them")
 	return nil
@@ -164,7 +164,7 @@ func (c *versionCopy) metadata() error {
 		c.recordSetting(SettingMissing, hiddenMetadata, "the source does not send them")
 		return nil
 	default:
-		return fmt.Errorf("%w: %d entries of its metadata, which no header can hold; --partial copies without", errHidden, n)
+		return fmt.Errorf("%w: %d entries of its metadata, which no header can hold; --partial skips them", errHidden, n)
 	}
 }
 

@@ -118,7 +118,7 @@ func (in *lifecycleRule) convert() (rules setting.Lifecycle, lost []string) {
 			at, err = time.Parse(time.DateOnly, e.Date) // as Garage writes it
 		}
 		if main.ExpireAt = at.UTC(); err != nil {
-			lost = append(lost, fmt.Sprintf("%q is no date", e.Date))
+			lost = append(lost, fmt.Sprintf("%q is not a date", e.Date))
 		}
 	} else {
 		main.ExpireAfterDays = e.Days

@@ -118,7 +118,7 @@ func (m *migration) prepareVersioning(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		m.versioned = false
-		m.recordSetting(SettingMissing, hiddenVersions, "the target keeps none ("+remote.Text(err)+"), so only current objects are copied")
+		m.recordSetting(SettingMissing, hiddenVersions, "the target has no versioning ("+remote.Text(err)+"), so only current objects are copied")
 	}
 	return nil
 }

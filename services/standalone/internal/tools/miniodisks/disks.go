@@ -60,7 +60,7 @@ type format struct {
 }
 
 // ErrNoDrive means that a directory was never a MinIO drive, or has been emptied.
-var ErrNoDrive = errors.New("it is no drive of MinIO: it has no " + system + "/format.json")
+var ErrNoDrive = errors.New("it is not a MinIO drive: it has no " + system + "/format.json")
 
 func readFormat(on fs.FS) (f format, err error) {
 	const largest = 16 << 20
@@ -101,7 +101,7 @@ func Open(drives []Drive, keys *Keys) (*Disks, error) {
 			continue
 		}
 		if d.ID != "" && f.ID != d.ID {
-			return nil, fmt.Errorf("%s belongs to another MinIO than %s", given.Name, first)
+			return nil, fmt.Errorf("%s belongs to a different MinIO deployment than %s", given.Name, first)
 		}
 		d.ID, first = f.ID, cmp.Or(first, given.Name)
 		if len(f.XL.Sets) == 0 || len(f.XL.Sets[0]) == 0 {
@@ -163,7 +163,7 @@ func (d *Disks) recordMissing() {
 		}
 		switch n := len(s.drives); {
 		case there < (n+1)/2:
-			d.Lost = append(d.Lost, fmt.Sprintf("%s: %d of its %d drives are there, and objects need half of them or more", s.name, there, n))
+			d.Lost = append(d.Lost, fmt.Sprintf("%s: %d of its %d drives are present, but objects need at least half of them", s.name, there, n))
 		case there < n:
 			d.Missing = append(d.Missing, fmt.Sprintf("%s: %d of its %d drives are missing", s.name, n-there, n))
 		}

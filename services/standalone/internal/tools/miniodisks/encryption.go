@@ -33,7 +33,7 @@ func ParseKey(text string) (*Keys, error) {
 	name, code, ok := strings.Cut(text, ":")
 	master, err := base64.StdEncoding.DecodeString(code)
 	if !ok || err != nil || len(master) != chacha20.KeySize {
-		return nil, errors.New("MINIO_KMS_SECRET_KEY is no name and key such as my-key:… with 32 bytes in Base64")
+		return nil, errors.New("MINIO_KMS_SECRET_KEY must have the form NAME:KEY, with a 32-byte key in Base64")
 	}
 	return &Keys{name, master}, nil
 }

@@ -17,7 +17,7 @@ const metaFile = "xl.meta"
 
 var (
 	errCorrupt = errors.New("its metadata is corrupt")
-	errNoFile  = errors.New("is no file")
+	errNoFile  = errors.New("is not a file")
 	errNewer   = errors.New("its metadata was written by an unsupported MinIO release")
 )
 

@@ -191,7 +191,7 @@ func (p *partReader) fill() error {
 	return nil
 }
 
-var errBitRot = errors.New("a block is damaged")
+var errBitRot = errors.New("a block is corrupt")
 
 // read reads one shard of the next block, and verifies its hash.
 func (p *partReader) read(one *shard, buf []byte) error {

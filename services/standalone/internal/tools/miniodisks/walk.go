@@ -59,7 +59,7 @@ func (d *Disks) names(bucket, dir string) (all []string, err error) {
 			all = union(all, names)
 		}
 		if why != nil && unread > len(s.drives)/2 {
-			return nil, fmt.Errorf("the folder %s cannot be read: %w", at, why)
+			return nil, fmt.Errorf("the directory %s cannot be read: %w", at, why)
 		}
 	}
 	return all, nil

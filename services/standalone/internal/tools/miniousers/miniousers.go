@@ -183,7 +183,7 @@ func (a credentials) sessionPolicy() (json.RawMessage, error) {
 	case kind == "inherited-policy", kind == "embedded-policy" && encoded == "":
 		return nil, nil
 	case kind != "embedded-policy":
-		return nil, errors.New("its token does not say which rights it has")
+		return nil, errors.New("its token does not specify its permissions")
 	}
 	var doc struct {
 		Version   string

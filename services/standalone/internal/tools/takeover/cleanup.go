@@ -42,7 +42,7 @@ func OpenCleanup(store, masterKey string) (*Cleanup, error) {
 	case err != nil:
 		return nil, err
 	case s.Phase == "":
-		return nil, fmt.Errorf("%s is no store that has taken a volume of MinIO over: name the volume with --data", store)
+		return nil, fmt.Errorf("%s is not a store that took over a MinIO volume: specify the volume with --data", store)
 	case s.Phase == phaseRemoved:
 		return nil, errors.New("MinIO's files have been deleted already")
 	case s.Phase != phaseServing && s.Phase != phaseRemoving:

@@ -111,8 +111,8 @@ func (v *Volume) checkSpace(inv inventory) error {
 	if need < usable {
 		return nil
 	}
-	return fmt.Errorf("not enough free space to take MinIO's volume over: the copy needs at least %s in %s, and %s are free. MinIO's files are unchanged. "+
-		"Enlarge the volume, name another disk in HANGAR_BLOCKS_DATA_DIRS, or go back to MinIO",
+	return fmt.Errorf("not enough free space to take MinIO's volume over: the copy needs at least %s in %s, and %s are free. MinIO's "+
+		"files are unchanged. Enlarge the volume, name another disk in HANGAR_BLOCKS_DATA_DIRS, or roll back to MinIO",
 		terminal.Bytes(need+v.Reserve*int64(len(dirs))), strings.Join(dirs, ", "), terminal.Bytes(free))
 }
 

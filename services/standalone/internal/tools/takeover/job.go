@@ -134,8 +134,8 @@ func (j *Job) failures() int64 { return j.ledger.Report().Count(ledger.Failed) }
 // checkComplete returns an error unless the takeover may go on with the failures so far.
 func (j *Job) checkComplete(ctx context.Context) error {
 	if j.state.Incomplete = j.failures() > 0; j.state.Incomplete && !j.allows(optionPartial) && ctx.Err() == nil {
-		return fmt.Errorf("the takeover is incomplete: see the %d failures above. MinIO's files are unchanged. "+
-			"Remove the cause and start again, go back to MinIO, or set %s=%s to serve without these objects and users", j.failures(), Variable, optionPartial)
+		return fmt.Errorf("the takeover is incomplete: see the %d failures above. MinIO's files are unchanged. Remove the cause "+
+			"and start again, roll back to MinIO, or set %s=%s to serve without these objects and users", j.failures(), Variable, optionPartial)
 	}
 	return ctx.Err()
 }
@@ -220,7 +220,7 @@ func ReadUsers(drives *diskstore.Store, rootUser, rootPassword string) (*minious
 
 // UserSummary describes the result of an import of users in one line.
 func UserSummary(done adminv2.UsersImported) string {
-	return fmt.Sprintf("Users, groups, policies and service accounts: %d imported, %d there before, %d failed", done.Created, done.Existing, len(done.Failures))
+	return fmt.Sprintf("Users, groups, policies and service accounts: %d imported, %d already present, %d failed", done.Created, done.Existing, len(done.Failures))
 }
 
 func (j *Job) copyUsers(ctx context.Context) error {
@@ -308,7 +308,7 @@ func (j *Job) copyBucket(ctx context.Context, bucket string, size int64, o migra
 	for _, path := range j.drives.Unknown(bucket) { // MinIO did not serve unknown files either, and a cleanup keeps them
 		j.log("warning: %s not taken over: %s", path, diskstore.UnknownFile)
 	}
-	j.log("bucket %s: %s versions copied, %s there before, %s failed", bucket, terminal.Count(c.New), terminal.Count(c.Same), terminal.Count(c.Failed))
+	j.log("bucket %s: %s versions copied, %s already present, %s failed", bucket, terminal.Count(c.New), terminal.Count(c.Same), terminal.Count(c.Failed))
 	if j.failures() > failures || len(j.drives.Lost) > 0 {
 		return nil
 	}

@@ -35,18 +35,18 @@ const (
 
 // Settings holds the operator's options. Package config reads the options from the environment.
 type Settings struct {
-	Takeover []string `env:"HANGAR_MINIO_TAKEOVER" desc:"Lets a start on MinIO's volume go on where it would stop, comma separated. partial: serve although objects or users cannot be read. no-space-check: copy although the space seems too small. If MinIO has changed the volume since the takeover, again: set Hangar's store aside and take the volume over from scratch; keep: serve Hangar's store without these changes"`
+	Takeover []string `env:"HANGAR_MINIO_TAKEOVER" desc:"Overrides for the checks that stop the takeover of a MinIO volume, comma separated. partial: serve although objects or users cannot be read. no-space-check: copy although the space seems too small. If MinIO has changed the volume since the takeover, again: set Hangar's store aside and take the volume over from scratch; keep: serve Hangar's store without these changes"`
 }
 
 // Validate implements config.Validator.
 func (s *Settings) Validate() error {
 	for _, word := range s.Takeover {
 		if !slices.Contains([]string{optionPartial, optionNoSpaceCheck, optionAgain, optionKeep}, word) {
-			return fmt.Errorf("%s: %q is none of %s, %s, %s and %s", Variable, word, optionPartial, optionNoSpaceCheck, optionAgain, optionKeep)
+			return fmt.Errorf("%s: %q is not one of %s, %s, %s and %s", Variable, word, optionPartial, optionNoSpaceCheck, optionAgain, optionKeep)
 		}
 	}
 	if s.allows(optionAgain) && s.allows(optionKeep) {
-		return fmt.Errorf("%s: %s and %s exclude each other", Variable, optionAgain, optionKeep)
+		return fmt.Errorf("%s: %s and %s are mutually exclusive", Variable, optionAgain, optionKeep)
 	}
 	return nil
 }
@@ -200,9 +200,9 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 
 // notice is shown at each start while MinIO's files exist.
 func (s *state) notice() string {
-	text := "MinIO's files are still on the volume, so you can go back to MinIO. To verify the copy and delete them: hangar minio cleanup"
+	text := "MinIO's files are still on the volume, so you can roll back to MinIO. To verify the copy and delete them: hangar minio cleanup"
 	if len(s.Warnings) > 0 || s.Incomplete {
-		text += "\nNot everything of MinIO's was taken over. For the list: hangar minio cleanup --dry-run"
+		text += "\nSome of MinIO's data was not taken over. For the list: hangar minio cleanup --dry-run"
 	}
 	return text
 }

@@ -93,7 +93,7 @@ var ErrDeclined = errors.New("nothing was done")
 // names --yes.
 func Confirm(ctx context.Context, in io.Reader, out io.Writer, question string) error {
 	if !Is(in) {
-		return fmt.Errorf("%s: there is no terminal to ask on, so say --yes", strings.TrimSuffix(Clean(question), "?"))
+		return fmt.Errorf("%s: confirmation needs a terminal, so pass --yes", strings.TrimSuffix(Clean(question), "?"))
 	}
 	answer := make(chan error, 1)
 	go func() { answer <- ask(in, out, question) }() // reading cannot be ended, only left alone

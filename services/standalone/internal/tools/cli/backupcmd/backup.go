@@ -58,7 +58,7 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 				return command.UsageError(err)
 			}
 			if o.Level = releaseLevels[o.release]; o.Level == 0 && o.release != "" {
-				return command.UsageError(errors.New("--for-release is 0.3 or 1.0"))
+				return command.UsageError(errors.New("--for-release must be 0.3 or 1.0"))
 			}
 			maintenance := o.verifyOnly || o.pruneOnly || len(o.forget) > 0
 			j, err := newJob(c, cmd, args[0])
@@ -82,7 +82,7 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 	f.BoolVar(&o.pruneOnly, "prune-only", false, "only prune old backups; needs no server and no free space")
 	f.IntSliceVar(&o.forget, "forget", nil, "only delete the backups with these numbers, permanently")
 	f.BoolVar(&o.CurrentOnly, "current-only", false, "leave out noncurrent versions and delete markers")
-	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out what release 0.3 or 1.0 would refuse")
+	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3 or 1.0 would refuse")
 	f.String(backupKeyFlag, "", "encrypt the backups with the key in this file")
 	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget")
 	return cmd

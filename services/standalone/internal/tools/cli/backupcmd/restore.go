@@ -103,7 +103,7 @@ func (j *job) restore(o backup.RestoreOptions) error {
 	r, err := backup.Restore(j.cmd.Context(), j.repository, store, o)
 	return j.finish(r, r.Ledger, err, func(p *terminal.Page) {
 		p.Line("Restored from backup ", r.Backup.Number, " of ", r.Backup.Began.Local().Format(time.DateTime), ": ",
-			objectsAndVersions(r.Progress), " looked at, ", terminal.Plural(r.Written, "row"), " written, ", terminal.Bytes(r.Copied), " copied")
+			objectsAndVersions(r.Progress), " checked, ", terminal.Plural(r.Written, "row"), " written, ", terminal.Bytes(r.Copied), " copied")
 		if r.Mended > 0 {
 			p.Line(terminal.Plural(r.Mended, "unreadable object"), " repaired")
 		}
@@ -127,7 +127,7 @@ func abandonRestores(c *command.CLI, cmd *cobra.Command) error {
 func (j *job) list() error {
 	all, report, err := backup.All(j.cmd.Context(), j.repository)
 	return j.finish(all, report, err, func(p *terminal.Page) {
-		t := terminal.NewTable(">BACKUP", "BEGAN", "", ">OBJECTS", ">OTHER VERSIONS", ">SIZE", "CLUSTER", "")
+		t := terminal.NewTable(">BACKUP", "STARTED", "", ">OBJECTS", ">OTHER VERSIONS", ">SIZE", "CLUSTER", "")
 		for _, b := range all {
 			note := ""
 			switch {

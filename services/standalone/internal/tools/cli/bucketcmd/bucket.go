@@ -68,7 +68,7 @@ func bucketList(c *command.CLI) *cobra.Command {
 	return cmd
 }
 
-const noBuckets = "No buckets yet. Make one with: hangar bucket create NAME"
+const noBuckets = "No buckets yet. Create one with: hangar bucket create NAME"
 
 // bucketSizes lists all buckets with what they hold, the largest first.
 func bucketSizes(c *command.CLI, cmd *cobra.Command) error {

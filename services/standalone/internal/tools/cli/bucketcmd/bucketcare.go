@@ -122,7 +122,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 		for _, s := range []struct {
 			on   bool
 			name string
-		}{{v.DeleteMarker, "delete marker"}, {v.Uploading, "being uploaded"}, {v.Aborted, "aborted"}, {v.Encrypted, "encrypted"}, {v.Inline, "in its row"}} {
+		}{{v.DeleteMarker, "delete marker"}, {v.Uploading, "being uploaded"}, {v.Aborted, "aborted"}, {v.Encrypted, "encrypted"}, {v.Inline, "inline"}} {
 			if s.on {
 				state = append(state, s.name)
 			}

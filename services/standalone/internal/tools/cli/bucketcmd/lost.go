@@ -40,7 +40,7 @@ A version leaves the list when it is restored from a backup, uploaded again or d
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&remove, "delete", false, "give the listed versions up, and delete them permanently")
+	cmd.Flags().BoolVar(&remove, "delete", false, "delete the listed versions permanently")
 	return c.Dangerous(cmd)
 }
 

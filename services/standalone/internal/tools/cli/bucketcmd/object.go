@@ -116,10 +116,10 @@ whole bucket. Existing objects are not changed.`,
 				return nil
 			})
 			if err != nil {
-				return fmt.Errorf("%w; %s came back before, and the command can be repeated", err, terminal.Plural(int64(len(restored.Keys)), "object"))
+				return fmt.Errorf("%w; %s restored so far, and the command can be repeated", err, terminal.Plural(int64(len(restored.Keys)), "object"))
 			}
 			return c.Print(cmd, restored, func(p *terminal.Page) {
-				p.Line(terminal.Plural(int64(len(restored.Keys)), "object"), " came back.")
+				p.Line(terminal.Plural(int64(len(restored.Keys)), "object"), " restored.")
 			})
 		},
 	}

@@ -75,7 +75,7 @@ func printBlock(p *terminal.Page, m adminv2.PerNode[adminv2.BlockInfo]) {
 			t.Row(command.ShortID(id), command.ShortID(bucket), key, v.VersionID, state)
 		}
 	}
-	p.List(t, "No object that these nodes know has this block")
+	p.List(t, "No object on these nodes references this block")
 }
 
 func blockRetry(c *command.CLI) *cobra.Command {
@@ -88,11 +88,11 @@ func blockRetry(c *command.CLI) *cobra.Command {
 	cmd.Flags().BoolVar(&all, "all", false, "all blocks with errors")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
-			return command.UsageError(fmt.Errorf("say which blocks: --all, or their hashes"))
+			return command.UsageError(fmt.Errorf("specify block hashes, or --all"))
 		}
 		return postToNodes(c, cmd, nodes, "RetryBlockResync", adminv2.RetryBlocks{All: all, BlockHashes: args}, func(p *terminal.Page, m adminv2.PerNode[adminv2.RetriedBlocks]) {
 			for _, id := range succeeded(m) {
-				p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(m.Success[id].Count, "block"), " to be tried again")
+				p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(m.Success[id].Count, "block"), " queued for retry")
 			}
 		})
 	}
@@ -108,7 +108,7 @@ The rest of their data is deleted too.`,
 	}
 	nodes := onNodes(c, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := c.Confirm(cmd, fmt.Sprintf("Delete all objects that have %s of these?", terminal.Plural(int64(len(args)), "block"))); err != nil {
+		if err := c.Confirm(cmd, fmt.Sprintf("Delete all objects that reference the given %s?", terminal.Plural(int64(len(args)), "block"))); err != nil {
 			return err
 		}
 		return postToNodes(c, cmd, nodes, "PurgeBlocks", args, func(p *terminal.Page, m adminv2.PerNode[adminv2.PurgedBlocks]) {

@@ -28,11 +28,11 @@ func confirmCapacity(c *command.CLI, cmd *cobra.Command, id string, capacity int
 		if command.FullID(n.ID) != command.FullID(id) || disk == nil || disk.Total <= 0 || capacity/maxCapacityRatio <= disk.Total {
 			continue
 		}
-		doubt := fmt.Sprintf("%s is far more than the disk of node %s has, which is %s", terminal.Bytes(capacity), command.ShortID(id), terminal.Bytes(disk.Total))
+		doubt := fmt.Sprintf("%s is far larger than the disk of node %s (%s)", terminal.Bytes(capacity), command.ShortID(id), terminal.Bytes(disk.Total))
 		if terminal.Is(cmd.InOrStdin()) {
-			return c.Confirm(cmd, doubt+". Is that meant?")
+			return c.Confirm(cmd, doubt+". Continue?")
 		}
-		_, err := fmt.Fprintln(cmd.ErrOrStderr(), "Warning: "+doubt+". The layout gives it data by its capacity.")
+		_, err := fmt.Fprintln(cmd.ErrOrStderr(), "Warning: "+doubt+". The layout assigns data in proportion to capacity.")
 		return err
 	}
 	return nil

@@ -20,7 +20,7 @@ const heldAfter = 10 * time.Second
 
 // printChange says line by line how far the change is.
 func printChange(p *terminal.Page, l *adminv2.ChangeJSON, held bool) {
-	p.Line("Version ", l.Version, " is being put in place since ", l.StartedAt.Local().Format(time.DateTime))
+	p.Line("Version ", l.Version, " has been in progress since ", l.StartedAt.Local().Format(time.DateTime))
 	for _, s := range l.Services {
 		p.Line("  ", progressLine(s))
 		if held {
@@ -28,7 +28,7 @@ func printChange(p *terminal.Page, l *adminv2.ChangeJSON, held bool) {
 		}
 	}
 	for _, n := range l.Skipped {
-		p.Line("  node ", command.ShortID(n), " counts as dead")
+		p.Line("  node ", command.ShortID(n), " is treated as dead")
 	}
 }
 
@@ -68,7 +68,7 @@ func progressBar(s adminv2.Service) string {
 
 func layoutWatch(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "watch", Short: "Show the progress of a layout change until its end", Args: cobra.NoArgs,
+		Use: "watch", Short: "Follow the progress of a layout change", Args: cobra.NoArgs,
 		Long: `Show the progress of a layout change until it ends: a bar on a terminal, otherwise a
 line for each update. Interrupting the command does not stop the change.`,
 		Example: "  hangar layout watch",
@@ -159,7 +159,7 @@ func changeText(l *adminv2.ChangeJSON, bars, held bool) string {
 
 func layoutHistory(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "history", Short: "Show the last layouts", Args: cobra.NoArgs,
+		Use: "history", Short: "Show recent layout versions", Args: cobra.NoArgs,
 		Example: "  hangar layout history",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return command.ShowGet(c, cmd, "GetClusterLayoutHistory", nil, func(p *terminal.Page, h adminv2.LayoutHistory) {
@@ -204,7 +204,7 @@ the nodes, or abort the change.`,
 			if err != nil {
 				return err
 			}
-			if err := c.Confirm(cmd, "Declare the nodes dead that are down and that the change waits for?"); err != nil {
+			if err := c.Confirm(cmd, "Treat the offline nodes that block the change as dead?"); err != nil {
 				return err
 			}
 			return command.ShowPost(c, cmd, "ClusterLayoutSkipDeadNodes", nil, adminv2.SkipOrder{AtVersion: at(version)}, func(p *terminal.Page, out adminv2.SkippedNodes) {
@@ -212,7 +212,7 @@ the nodes, or abort the change.`,
 					p.Line("No node that the change needs is down")
 				}
 				for _, n := range out.AckUpdated {
-					p.Line("Node ", string(n), " counts as dead")
+					p.Line("Node ", string(n), " is treated as dead")
 				}
 			})
 		},

@@ -24,7 +24,7 @@ func MetaSnapshotCommand(c *command.CLI) *cobra.Command {
 	}
 	nodes := onNodes(c, snapshot)
 	snapshot.RunE = func(cmd *cobra.Command, _ []string) error {
-		return postToNodes(c, cmd, nodes, "CreateMetadataSnapshot", nil, done[any]("snapshot made"))
+		return postToNodes(c, cmd, nodes, "CreateMetadataSnapshot", nil, done[any]("snapshot created"))
 	}
 	return snapshot
 }

@@ -77,8 +77,8 @@ func printHealth(p *terminal.Page, h adminv2.ClusterHealth) {
 	t := terminal.NewTable()
 	t.Row("Status", status)
 	t.Row("Storage nodes up", of(h.StorageNodesUp, h.StorageNodes))
-	t.Row("Partitions that take writes", of(h.PartitionsQuorum, h.Partitions))
-	t.Row("Writes reach all copies", of(h.PartitionsAllOK, h.Partitions))
+	t.Row("Writable partitions", of(h.PartitionsQuorum, h.Partitions))
+	t.Row("Writes reach all replicas", of(h.PartitionsAllOK, h.Partitions))
 	if h.Changing {
 		t.Row("Layout", terminal.Warn("changing, see: hangar layout watch"))
 	}

@@ -30,11 +30,11 @@ use hangar invite.`,
 
 func machineListCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the machines and their duties", Args: cobra.NoArgs,
+		Use: "list", Short: "List the machines and their roles", Args: cobra.NoArgs,
 		Example: "  hangar machine list",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return command.ShowGet(c, cmd, "ListMachines", nil, func(p *terminal.Page, l adminv2.Machines) {
-				t := terminal.NewTable("NAME", "ZONE", "ID", "STATE", "KEEPS")
+				t := terminal.NewTable("NAME", "ZONE", "ID", "STATE", "STORES")
 				for _, m := range l.Machines {
 					t.Row(m.Name, zoneLabel(m), command.ShortID(m.ID), machineState(m), machineDuties(m))
 				}
@@ -61,13 +61,13 @@ func machineDuties(m adminv2.Machine) string {
 	var all []string
 	switch {
 	case m.OnlyCopies > 0 && m.OnlyCopies == m.Partitions:
-		all = append(all, "data that no other machine has")
+		all = append(all, "data with no other replica")
 	case m.OnlyCopies > 0:
-		all = append(all, fmt.Sprintf("data, %d %% of it alone", max(100*m.OnlyCopies/m.Partitions, 1)))
+		all = append(all, fmt.Sprintf("data, %d %% of it with no other replica", max(100*m.OnlyCopies/m.Partitions, 1)))
 	case m.Witness:
-		all = append(all, "as the witness: metadata, and content that another machine still lacks")
+		all = append(all, "as the witness: metadata, and data that another machine still lacks")
 	case m.Partitions > 0:
-		all = append(all, "data that others have too")
+		all = append(all, "replicated data")
 	case m.Needed:
 		all = append(all, "data that is being moved")
 	}
@@ -95,7 +95,7 @@ Staged layout changes are applied in the same step.`,
 		Example: "  hangar machine remove attic\n  hangar machine remove attic --lost",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if giveUp && !lost {
-				return command.UsageError(errors.New("--give-up goes with --lost"))
+				return command.UsageError(errors.New("--give-up requires --lost"))
 			}
 			l, err := command.Fetch[adminv2.Machines](c, cmd, "ListMachines", url.Values{"machine": {args[0]}})
 			if err != nil {
@@ -104,9 +104,9 @@ Staged layout changes are applied in the same step.`,
 			m := l.Machines[0]
 			switch {
 			case m.Here:
-				return fmt.Errorf("%s is this machine: type the command on another machine, or give --endpoint and --token of another machine", m.Name)
+				return fmt.Errorf("%s is this machine: run the command on another machine, or pass --endpoint and --token of another machine", m.Name)
 			case m.Relay != "" && !giveUp && lost:
-				return fmt.Errorf("%s is still running, and nothing was changed. %s. To lock it out all the same, add --give-up", m.Name, m.Relay)
+				return fmt.Errorf("%s is still running, and nothing was changed. %s. To lock it out anyway, add --give-up", m.Name, m.Relay)
 			case m.Relay != "" && !giveUp:
 				return fmt.Errorf("nothing was changed: %s. Then repeat this command", m.Relay)
 			case lost:
@@ -205,7 +205,7 @@ func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back [
 func previewRemoval(c *command.CLI, cmd *cobra.Command) (version uint64, err error) {
 	_, preview, err := fetchPreview(c, cmd, 0)
 	if err != nil {
-		return 0, fmt.Errorf("%w. If too few machines would be left, let another one join first (hangar invite), or have fewer copies of everything (hangar layout config --copies)", err)
+		return 0, fmt.Errorf("%w. If too few machines would be left, add one first (hangar invite), or lower the replication factor (hangar layout config --copies)", err)
 	}
 	page := terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
 	page.Text(strings.Join(preview.Message, "\n"))
@@ -223,9 +223,9 @@ func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, gi
 	case m.OnlyCopies > 0:
 		return fmt.Errorf("%d of %d partitions of %s are on no other machine that is up. Bring it or the others back online. If they are permanently lost, pass --give-up", m.OnlyCopies, m.Partitions, m.Name)
 	case m.Partitions > 0:
-		page.Line("All that ", m.Name, " stores is on other machines as well, with one copy less until another machine has taken its place.")
+		page.Line("All data that ", m.Name, " stores is also on other machines, but is missing one replica until the machine is replaced.")
 	}
-	page.Line("Its disk holds the secrets of all access keys. If somebody else has it, renew them: hangar key renew.")
+	page.Line("Its disk holds the secrets of all access keys. If it was stolen, rotate them: hangar key rotate.")
 	if err := page.Flush(); err != nil {
 		return err
 	}
@@ -260,12 +260,12 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 			return failed
 		}
 		if reduced {
-			question = "Go on with one copy of everything until another machine joins?"
+			question = "Continue with a replication factor of 1 until another machine joins?"
 			version, err = previewRemoval(c, cmd)
 		}
 	}
 	if err != nil { // the command has succeeded anyway: the machine is locked out
-		fmt.Fprintf(cmd.ErrOrStderr(), "What %s stored has one copy less for now: %v. Then type: hangar layout apply\n", m.Name, err)
+		fmt.Fprintf(cmd.ErrOrStderr(), "The data of %s is missing one replica for now: %v. Then run: hangar layout apply\n", m.Name, err)
 		return nil
 	}
 	if err := c.Confirm(cmd, question); err != nil {
@@ -308,6 +308,6 @@ func stageSingleCopy(c *command.CLI, cmd *cobra.Command) (staged bool, err error
 
 func printUnreached(p *terminal.Page, r adminv2.RemovedMachine) {
 	if len(r.Unheard) > 0 {
-		p.Line(terminal.Warn("Not reached: " + strings.Join(r.Unheard, ", ") + ". They lock it out as soon as they reach one of the other machines."))
+		p.Line(terminal.Warn("Unreachable: " + strings.Join(r.Unheard, ", ") + ". They lock it out as soon as they reach one of the other machines."))
 	}
 }

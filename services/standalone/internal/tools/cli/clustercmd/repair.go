@@ -103,7 +103,7 @@ func repairOf(c *command.CLI, use, short string, kind adminv2.RepairType) *cobra
 			return cmp.Or(err, failed)
 		}
 		p := c.Page(cmd)
-		p.Line("Done: hangar worker list shows what was found")
+		p.Line("Done: hangar worker list shows the results")
 		return cmp.Or(p.Flush(), failed)
 	}
 	return cmd
@@ -152,7 +152,7 @@ func awaitWorkers(c *command.CLI, cmd *cobra.Command, nodes nodeQuery, before ma
 		}
 		for id := range mine {
 			if why, ok := silent[id.node]; ok {
-				return fmt.Errorf("node %s does not say any more how far it is: %s", command.ShortID(id.node), why)
+				return fmt.Errorf("node %s has stopped reporting its progress: %s", command.ShortID(id.node), why)
 			}
 		}
 		for id := range busy {

@@ -29,9 +29,9 @@ config --consistency consistent.`,
 				return err
 			}
 			if h.Readable {
-				return errors.New("nothing has to be rescued: a majority of the copies of all data can be read. For a node that will not come back see hangar layout remove")
+				return errors.New("nothing to rescue: all data has a read quorum. If a node is permanently lost, see hangar layout remove")
 			}
-			if err := c.Confirm(cmd, "Read from single copies, because the nodes that are down will not come back?"); err != nil {
+			if err := c.Confirm(cmd, "Treat the nodes that are down as permanently lost, and read from single replicas?"); err != nil {
 				return err
 			}
 			return rescueLayout(c, cmd)
@@ -52,8 +52,8 @@ func rescueLayout(c *command.CLI, cmd *cobra.Command) error {
 	}
 	in := adminv2.LayoutUpdate{Parameters: &adminv2.LayoutParameters{Consistency: catalog.Degraded}}
 	return command.ShowPost(c, cmd, "UpdateClusterLayout", nil, in, func(p *terminal.Page, _ adminv2.ClusterLayout) {
-		p.Line("All data of which a copy is left can be read again. Nothing can be written.")
-		p.Line("Now take it to a new server or cluster:")
+		p.Line("All data with a surviving replica is readable again. Writes remain unavailable.")
+		p.Line("Now copy it to a new server or cluster:")
 		p.Line()
 		p.Line("  hangar backup /mnt/usb --new       # here")
 		p.Line("  hangar restore /mnt/usb            # there")

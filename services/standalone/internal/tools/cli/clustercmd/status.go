@@ -32,7 +32,7 @@ func zoneLabel(m adminv2.Machine) string {
 // printMachines prints the status of joined machines, with a row for each machine instead of each
 // node.
 func printMachines(p *terminal.Page, s adminv2.ClusterStatus) {
-	t := terminal.NewTable("MACHINE", "ZONE", "STATE", ">FREE", "KEEPS")
+	t := terminal.NewTable("MACHINE", "ZONE", "STATE", ">FREE", "STORES")
 	for _, m := range s.Overview.Machines {
 		state, free := machineState(m), terminal.Cell{}
 		for _, n := range s.Nodes {

@@ -62,7 +62,7 @@ func printWorkers(p *terminal.Page, m adminv2.PerNode[[]adminv2.WorkerInfo]) {
 				optional(w.QueueLength, terminal.Count), optional(w.NextRun, p.Since), errorCount(w), lastError(p, w))
 		}
 	}
-	p.List(t, "No such work")
+	p.List(t, "No matching workers")
 }
 
 // errorCount is how many there were, and how many in a row at present.
@@ -127,7 +127,7 @@ func printWorker(p *terminal.Page, m adminv2.PerNode[adminv2.WorkerInfo]) {
 		t.Row("State", stateCell(w.State))
 		for _, x := range []struct{ name, value string }{
 			{"Progress", text(w.Progress)}, {"Queue", optional(w.QueueLength, terminal.Count)},
-			{"Tranquility", optional(w.Tranquility, strconv.Itoa)}, {"Kept errors", optional(w.PersistentErrors, terminal.Count)},
+			{"Tranquility", optional(w.Tranquility, strconv.Itoa)}, {"Persistent errors", optional(w.PersistentErrors, terminal.Count)},
 		} {
 			if x.value != "" {
 				t.Row(x.name, x.value)

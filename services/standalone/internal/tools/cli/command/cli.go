@@ -62,7 +62,7 @@ func (c *CLI) Call(cmd *cobra.Command, r adminclient.Request) (adminclient.Answe
 	}
 	a, err := api.Call(cmd.Context(), r)
 	if a.Late {
-		fmt.Fprintln(cmd.ErrOrStderr(), "The change is made; not every process of the cluster has confirmed that it knows it yet.")
+		fmt.Fprintln(cmd.ErrOrStderr(), "The change is stored, but some processes of the cluster have not confirmed it yet.")
 	}
 	return a, err
 }

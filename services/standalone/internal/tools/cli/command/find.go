@@ -58,7 +58,7 @@ func pick(all []named, word string, least int, kind, see string) (string, error)
 		case 1:
 			return found[0], nil
 		default:
-			return "", UsageError(fmt.Errorf("%q may be any of %d %ss (%s): give the id", word, len(found), kind, strings.Join(found[:min(len(found), 3)], ", ")))
+			return "", UsageError(fmt.Errorf("%q matches %d %ss (%s): specify the id", word, len(found), kind, strings.Join(found[:min(len(found), 3)], ", ")))
 		}
 	}
 	return "", MissingError("there is no %s %q: see %s", kind, word, see)

@@ -68,7 +68,7 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 	if f.dryRun {
 		return nil
 	}
-	if err := c.Confirm(cmd, "Delete MinIO's files from "+strings.Join(cleanup.Drives(), ", ")+"? You cannot go back to MinIO then."); err != nil {
+	if err := c.Confirm(cmd, "Delete MinIO's files from "+strings.Join(cleanup.Drives(), ", ")+"? You cannot roll back to MinIO afterwards."); err != nil {
 		return err
 	}
 	kept, err := cleanup.Remove(cmd.Context())
@@ -100,7 +100,7 @@ func verifyTakeover(c *command.CLI, cmd *cobra.Command, cleanup *takeover.Cleanu
 	case report.Failed > 0:
 		return command.PartialError(errors.New("the verification has failed, and nothing was deleted: see above. " + cmp.Or(cleanup.Advice(report), "--force deletes MinIO's files anyway")))
 	case (report.Missing > 0 || len(report.Warnings) > 0) && !f.acceptMissing:
-		return command.PartialError(errors.New("the versions, users or settings above exist only in MinIO's files, and nothing was deleted. If you do not need them, say --accept-missing"))
+		return command.PartialError(errors.New("the versions, users or settings above exist only in MinIO's files, and nothing was deleted. If you do not need them, pass --accept-missing"))
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (m *importer) openDrives(folders []string) (s migrate.Store, err error) {
 	}
 	if lost := m.drives.Lost; len(lost) > 0 && !m.partial {
 		return s, errors.Join(errors.New("some objects cannot even be listed:\n  "+strings.Join(lost, "\n  ")+
-			"\nName more drives, or copy what is left by --partial"), m.drives.Close())
+			"\nList more drives, or copy the readable objects with --partial"), m.drives.Close())
 	}
 	m.drives.Partial = m.partial
 	return m.drives.Source(), nil

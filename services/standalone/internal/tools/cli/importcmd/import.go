@@ -69,7 +69,7 @@ From Garage, --garage-admin and its admin token in GARAGE_ADMIN_TOKEN replace th
 credentials, and also bring keys, permissions, aliases and quotas. --garage-k2v adds
 K2V items. See docs/operations/garage.md.
 
-The exit code is 6 if an object, a user or a setting did not come along.
+The exit code is 6 if an object, a user or a setting was not copied.
 
 If MinIO no longer runs, FROM lists its drives: the directories that it was started
 on. They are only read, and some may be missing. Encrypted objects need
@@ -103,7 +103,7 @@ func (m *importer) externalStore(at string) (s migrate.Store, err error) {
 	if at == "aws" {
 		s.Endpoint = ""
 	} else if u, err := url.Parse(at); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return s, fmt.Errorf("%q is no URL such as http://old:9000", at)
+		return s, fmt.Errorf("%q is not a URL such as http://old:9000", at)
 	}
 	if m.garageAdmin != "" {
 		s.KeyID = "" // the import creates its own key
@@ -122,7 +122,7 @@ func (m *importer) source(args []string) (s migrate.Store, at string, buckets []
 		return s, "", nil, command.UsageError(errors.New("--parallel cannot be less than 1"))
 	}
 	if m.users && m.back {
-		return s, "", nil, command.UsageError(errors.New("--users and --back exclude each other"))
+		return s, "", nil, command.UsageError(errors.New("--users and --back are mutually exclusive"))
 	}
 	if m.garageAdmin == "" && m.garageK2V != "" || m.garageAdmin != "" && (m.back || m.users) {
 		return s, "", nil, command.UsageError(errors.New("--garage-k2v needs --garage-admin, which excludes --back and --users"))
@@ -242,7 +242,7 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 	}
 	left := func(migrate.Copied) string { return "" }
 	o.Progress = func(b migrate.Copied) {
-		_ = progress.Show(fmt.Sprintf("%s: looked at %s, %s; %s copied, %s failed%s\n", b.Bucket, terminal.Plural(b.Objects, "object"), terminal.Bytes(b.Bytes), terminal.Bytes(b.Sent), terminal.Count(b.Failed), left(b)))
+		_ = progress.Show(fmt.Sprintf("%s: checked %s, %s; %s copied, %s failed%s\n", b.Bucket, terminal.Plural(b.Objects, "object"), terminal.Bytes(b.Bytes), terminal.Bytes(b.Sent), terminal.Count(b.Failed), left(b)))
 	}
 	if !progress.Live() {
 		o.Progress = throttle(time.Minute, o.Progress)

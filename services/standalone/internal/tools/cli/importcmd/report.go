@@ -78,7 +78,7 @@ func (r *csvReport) close() error {
 }
 
 func printImported(p *terminal.Page, done []migrate.Copied, m *importer) {
-	t := terminal.NewTable("BUCKET", ">OBJECTS", ">SIZE", ">COPIED", ">THERE BEFORE", ">FAILED")
+	t := terminal.NewTable("BUCKET", ">OBJECTS", ">SIZE", ">COPIED", ">EXISTING", ">FAILED")
 	for _, b := range done {
 		t.Row(b.Bucket, terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Count(b.New), terminal.Count(b.Same), terminal.Count(b.Failed))
 	}
@@ -101,7 +101,7 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 		p.Line(terminal.Bad("Not copied"), ": ", b.Bucket, "/", f.What, ": ", f.Why)
 	}
 	if more := b.Failed - int64(len(b.Failures)); more > 0 {
-		p.Line("and ", terminal.Plural(more, "other object"), " of ", b.Bucket, ": --report FILE names all")
+		p.Line("and ", terminal.Plural(more, "other object"), " of ", b.Bucket, ": --report FILE lists all")
 	}
 	for _, s := range b.Report.Of(migrate.SettingMissing).Items {
 		p.Line(terminal.Bad("Not taken over"), ": ", s.Name, " of ", b.Bucket, ": ", s.Detail)
@@ -129,7 +129,7 @@ func printImportedBucket(p *terminal.Page, b *migrate.Copied) {
 	}
 	if b.Decrypted > 0 {
 		p.Line(terminal.Warn("Copied without the encryption that the source had: "), terminal.Plural(b.Decrypted, "object"), " of ", b.Bucket,
-			". Let the target encrypt: for Hangar, see hangar seal --help")
+			". Enable encryption in the target: for Hangar, see hangar seal --help")
 	}
 }
 

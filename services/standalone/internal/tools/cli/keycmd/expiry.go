@@ -43,7 +43,7 @@ func (e *expiry) moment(now time.Time) (*time.Time, error) {
 			return nil, command.UsageError(err)
 		}
 		if !t.After(now) {
-			return nil, command.UsageError(errors.New("--expires-at lies in the past"))
+			return nil, command.UsageError(errors.New("--expires-at is in the past"))
 		}
 		return new(t.UTC()), nil
 	}

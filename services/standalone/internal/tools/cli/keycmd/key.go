@@ -77,7 +77,7 @@ func keyList(c *command.CLI) *cobra.Command {
 				for _, k := range list {
 					t.Row(k.ID, k.Name, p.Since(k.Created), keyState(p, k.Expiration, k.Expired, k.Disabled), lastUsed(p, k.LastUse, ofKey))
 				}
-				p.List(t, "No keys yet. Make one with: hangar key create NAME")
+				p.List(t, "No keys yet. Create one with: hangar key create NAME")
 			})
 		},
 	}

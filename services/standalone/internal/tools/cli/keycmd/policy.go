@@ -45,7 +45,7 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 		return nil
 	}
 	if !f.read && !f.write {
-		return command.UsageError(errors.New("say what the key may do with the bucket: --read, --write or both"))
+		return command.UsageError(errors.New("specify the key's access to the bucket: --read, --write or both"))
 	}
 	if strings.ContainsAny(f.bucket+f.prefix, "*?$") {
 		return command.UsageError(errors.New("--bucket and --prefix take no wildcards: the prefix selects all keys that begin with it"))
@@ -75,10 +75,10 @@ func (f *prefixGrant) offerSlash(cmd *cobra.Command) error {
 	}
 	others := fmt.Sprintf("The prefix %s also matches keys such as %[1]s-secret/.", f.prefix)
 	if !terminal.Is(cmd.InOrStdin()) {
-		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s For the folder alone say --prefix %s\n", terminal.Clean(others), terminal.Clean(shell.Quote(f.prefix+"/")))
+		_, err := fmt.Fprintf(cmd.ErrOrStderr(), "%s To match only the folder, pass --prefix %s\n", terminal.Clean(others), terminal.Clean(shell.Quote(f.prefix+"/")))
 		return err
 	}
-	err := terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), others+" Open the folder "+f.prefix+"/ alone?")
+	err := terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), others+" Limit the key to the folder "+f.prefix+"/?")
 	switch {
 	case err == nil:
 		f.prefix += "/"

@@ -229,7 +229,7 @@ func addCurrentNodes(c *command.CLI, cmd *cobra.Command, to *plan.Cluster) error
 func decimalBytes(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
 
 func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
-	p.Line(terminal.Strong(decimalBytes(f.Usable)), " of objects fit in, each in ", copies(f.Copies), ".")
+	p.Line(terminal.Strong(decimalBytes(f.Usable)), " of usable capacity with ", copies(f.Copies), ".")
 	choices, err := f.Choices(c)
 	if err != nil {
 		return err
@@ -242,18 +242,18 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		p.Line(terminal.Faint("With " + strings.Join(others, ", with ") + "."))
 	}
 	if c.Objects > f.Objects {
-		p.Line(humanize.Comma(c.Objects), " of ", humanize.IBytes(uint64(c.ObjectBytes)), " do not fit in: ", humanize.Comma(f.Objects), " do.")
+		p.Line(humanize.Comma(c.Objects), " of ", humanize.IBytes(uint64(c.ObjectBytes)), " do not fit: ", humanize.Comma(f.Objects), " do.")
 	}
 	p.Line("")
-	t := terminal.NewTable("NODE", "PLACE", "DISKS", "FULL WITH", "")
+	t := terminal.NewTable("NODE", "ZONE", "DISKS", "USABLE", "")
 	uneven := slices.ContainsFunc(f.Nodes, func(n plan.Share) bool { return !n.Limits })
 	for _, n := range f.Nodes {
 		note := terminal.Faint("")
 		switch {
 		case !n.Limits:
-			note = terminal.Faint(decimalBytes(n.Bytes()-n.Used) + " stay empty")
+			note = terminal.Faint(decimalBytes(n.Bytes()-n.Used) + " unused")
 		case uneven:
-			note = terminal.Faint("a larger one here would hold more")
+			note = terminal.Faint("limits the capacity")
 		}
 		t.Row(n.Name, cmp.Or(n.Zone, "-"), decimalBytes(n.Bytes()), decimalBytes(n.Used), note)
 	}
@@ -267,28 +267,28 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		lost = toleranceText(f.Lost) + " may be lost permanently without losing an object."
 	}
 	if f.Lost.Zones == 0 {
-		lost += " A fire can take everything: all copies may stand in one place."
+		lost += " Losing a site can lose data: all replicas may be in one zone."
 	}
 	p.Line("Offline: ", away)
 	if w := f.Witness; w != nil {
 		room := " It needs " + decimalBytes(w.Bytes) + " of disk, and room for the writes while a node is offline."
 		if w.Planned {
-			p.Line("Witness: a small machine in a place of its own.", room)
+			p.Line("Witness: a small machine in a separate zone.", room)
 		} else {
-			p.Line("Witness: with a small machine in another place (hangar join LINE --witness), ", toleranceText(w.Away), " may be offline.", room)
+			p.Line("Witness: with a small machine in another zone (hangar join LINE --witness), ", toleranceText(w.Away), " may be offline.", room)
 		}
 	}
 	p.Line("Lost:    ", lost)
-	p.Line("Risk:    ", oneIn(f.ObjectLoss), " that a given object is lost within a year, ", oneIn(f.AnyLoss), " that any is.")
+	p.Line("Risk:    ", oneIn(f.ObjectLoss), " that a given object is lost within a year, ", oneIn(f.AnyLoss), " that any object is.")
 	if f.Lost.Nodes > 0 { // otherwise there is no replica to repair from
-		p.Line("Repair:  ", durationText(f.Repair), " until a full disk that was replaced has its copies again, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")
+		p.Line("Repair:  ", durationText(f.Repair), " to rebuild a full disk after its replacement, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")
 	}
-	p.Line("Machine: ", decimalBytes(f.Needs.Memory), " of memory and ", cores(f.Needs.Cores), " for ", humanize.Comma(f.Needs.Objects), " objects, and ", decimalBytes(f.Needs.Metadata), " of its disks, an SSD if there is one, for finding them.")
+	p.Line("Machine: ", decimalBytes(f.Needs.Memory), " of memory and ", cores(f.Needs.Cores), " for ", humanize.Comma(f.Needs.Objects), " objects, and ", decimalBytes(f.Needs.Metadata), " of disk space for metadata, preferably on an SSD.")
 	if err := printGrowth(p, c, f); err != nil {
 		return err
 	}
 	p.Line("")
-	p.Line(terminal.Faint(fmt.Sprintf("Assumed for a year: %s of 100 disks fail, 1 of %.0f places burns down or is robbed. A dead disk is replaced after %s.",
+	p.Line(terminal.Faint(fmt.Sprintf("Assumptions per year: %s of 100 disks fail, and 1 of %.0f sites is lost. A failed disk is replaced after %s.",
 		humanize.Ftoa(c.DiskFailures*100), 1/c.ZoneFailures, durationText(c.Attention))))
 	return nil
 }
@@ -301,17 +301,17 @@ func printGrowth(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 	}
 	size := decimalBytes(best.Node.Bytes())
 	if best.Usable == f.Usable {
-		p.Line("Growing: one more node of ", size, " holds nothing more anywhere: larger disks do, where the table says so.")
+		p.Line("Growth:  one more node of ", size, " adds no capacity in any zone: enlarge the nodes that limit the capacity.")
 		return nil
 	}
 	where := best.Node.Zone
 	switch {
 	case where == plan.NewPlace:
-		where = " in a new place"
+		where = " in a new zone"
 	case where != "":
 		where = " in " + where
 	}
-	p.Line("Growing: ", decimalBytes(best.Usable-f.Usable), " more with one more node of ", size, where, ". If all is full by then, ", decimalBytes(best.Moves), " move, in ", durationText(best.Takes), ".")
+	p.Line("Growth:  ", decimalBytes(best.Usable-f.Usable), " more with one more node of ", size, where, ". If the cluster is full by then, rebalancing moves ", decimalBytes(best.Moves), " in ", durationText(best.Takes), ".")
 	return nil
 }
 
@@ -319,7 +319,7 @@ func printGrowth(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 func toleranceText(t plan.Tolerance) string {
 	text := "any " + terminal.Plural(int64(t.Nodes), "node")
 	if t.Zones > 0 {
-		text += ", or everything in " + terminal.Plural(int64(t.Zones), "place") + ","
+		text += ", or all nodes in " + terminal.Plural(int64(t.Zones), "zone") + ","
 	}
 	return text
 }
@@ -327,9 +327,9 @@ func toleranceText(t plan.Tolerance) string {
 // cores formats a number of CPU cores, rounded up.
 func cores(n float64) string {
 	if n <= 1 {
-		return "one processor core"
+		return "one CPU core"
 	}
-	return fmt.Sprintf("%.0f processor cores", math.Ceil(n))
+	return fmt.Sprintf("%.0f CPU cores", math.Ceil(n))
 }
 
 func copies(n int) string {
@@ -342,7 +342,7 @@ func copies(n int) string {
 // oneIn formats a small probability as "1 in N".
 func oneIn(chance float64) string {
 	if chance <= 0 {
-		return "next to nothing"
+		return "a negligible chance"
 	}
 	in := 1 / chance
 	if in >= 1000 { // round to two significant digits

@@ -92,7 +92,7 @@ docs/replication.md.`,
 					p.Line(terminal.Warn("Warning"), ": the target also gets the objects of ", strings.Join(set.SharedWith, ", "),
 						". Where keys are equal, it keeps only the copy that came first")
 				}
-				p.Line("See how far it is: hangar replicate status ", args[0])
+				p.Line("To see the progress: hangar replicate status ", args[0])
 			})
 		},
 	}
@@ -124,7 +124,7 @@ func (n *newTarget) complete(address string) (err error) {
 	for _, text := range n.tags {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok {
-			return command.UsageError(fmt.Errorf("the tag %q is not written KEY=VALUE", text))
+			return command.UsageError(fmt.Errorf("the tag %q must have the form KEY=VALUE", text))
 		}
 		n.rule.Tags = append(n.rule.Tags, setting.Tag{Key: key, Value: value})
 	}
@@ -292,11 +292,11 @@ func replicateRemove(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := c.Confirm(cmd, fmt.Sprintf("End the replication of %s to %s?", args[0], t.URL)); err != nil {
+			if err := c.Confirm(cmd, fmt.Sprintf("Stop replicating %s to %s?", args[0], t.URL)); err != nil {
 				return err
 			}
 			return command.ShowPost(c, cmd, "RemoveReplicationTarget", of, adminv2.ReplicationTargetName{Name: t.Name},
-				command.Message(args[0]+" is no longer replicated to "+t.Name+". The copies there stay"))
+				command.Message(args[0]+" is no longer replicated to "+t.Name+". Existing copies are kept"))
 		},
 	})
 }

@@ -79,18 +79,18 @@ func printTargetBehavior(p *terminal.Page, t *adminv2.ReplicationTarget, mode st
 	case "history":
 		p.Line("The target keeps versions, under ids of its own")
 	case "latest":
-		p.Line(terminal.Warn("The target keeps no versions"), ": what is overwritten here is overwritten there")
+		p.Line(terminal.Warn("The target has no versioning"), ": overwriting an object here also overwrites its copy")
 		if !slices.ContainsFunc(t.Rules, func(r setting.ReplicationRule) bool { return r.Deletes }) {
-			p.Line("Objects that are deleted here stay there, unless you say --deletes")
+			p.Line("Objects that are deleted here stay there, unless you pass --deletes")
 		}
 	}
 	for _, text := range limitations {
 		p.Line(terminal.Warn("Warning"), ": ", text)
 	}
 	if t.Opened && strings.HasPrefix(t.URL, "http:") {
-		p.Line(terminal.Warn("Encrypted objects are opened for the target, and travel without TLS"))
+		p.Line(terminal.Warn("Encrypted objects are decrypted for the target, and sent without TLS"))
 	} else if t.Opened {
-		p.Line("Encrypted objects are opened for the target, which can read them")
+		p.Line("Encrypted objects are decrypted for the target, which can read them")
 	}
 	if !t.Limit.IsZero() {
 		p.Line("Replication sends ", sendText(t.Limit))
@@ -106,7 +106,7 @@ func printLag(p *terminal.Page, s *adminv2.ReplicationStatus) {
 		return
 	}
 	if s.Problem != "" {
-		p.Line(terminal.Bad("Nothing gets through"), " (first seen ", p.Since(s.ProblemSince), "): ", s.Problem)
+		p.Line(terminal.Bad("Replication is failing"), " (first seen ", p.Since(s.ProblemSince), "): ", s.Problem)
 	}
 	if s.Overflowed {
 		p.Line(terminal.Warn("The queue of changes has overflowed"), ": both sides are compared when the target has caught up")
@@ -134,7 +134,7 @@ func printRefusals(p *terminal.Page, s *adminv2.ReplicationStatus) {
 		return
 	}
 	shown := s.Refusals[:min(len(s.Refusals), shownRefusals)]
-	t := terminal.NewTable("NOT COPIED", "VERSION", "WHY")
+	t := terminal.NewTable("NOT COPIED", "VERSION", "REASON")
 	for _, r := range shown {
 		t.Row(r.Key, cmp.Or(r.Version, "current"), map[string]string{"altered": "tags or lock: ", "removed": "deletion: "}[r.Change]+r.Reason)
 	}
@@ -261,7 +261,7 @@ func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name str
 
 func printCompared(p *terminal.Page, s *adminv2.ReplicationStatus, r ledger.Report) {
 	c := s.Compared
-	p.Line("Compared ", terminal.Plural(c.Versions, "version"), " (", terminal.Bytes(c.Bytes), ") with ", s.Target.Name, ": ", terminal.Count(r.Of(changeSent).Count), " mended")
+	p.Line("Compared ", terminal.Plural(c.Versions, "version"), " (", terminal.Bytes(c.Bytes), ") with ", s.Target.Name, ": ", terminal.Count(r.Of(changeSent).Count), " repaired")
 	if n := r.Of(changeFetched).Count; n > 0 {
 		p.Line("Fetched ", terminal.Plural(n, "change"), " from the target")
 	}

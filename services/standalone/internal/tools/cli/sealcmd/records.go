@@ -27,12 +27,12 @@ it may give a machine without the root key access to your data.`,
 			case all:
 				in.Key, question = "*", "Accept all refused records, including unsigned ones that anyone may have written?"
 			case len(args) > 0:
-				in.Key, question = args[0], "Put "+terminal.Clean(args[0])+" in force, although anybody may have written it?"
+				in.Key, question = args[0], "Accept "+terminal.Clean(args[0])+" although anyone may have written it?"
 			}
 			if err := c.Confirm(cmd, question); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "ChangeSealKey", nil, in, command.Message("The records are signed and in force"))
+			return command.ShowPost(c, cmd, "ChangeSealKey", nil, in, command.Message("The records are signed and accepted"))
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also accept all records without a valid signature")

@@ -144,7 +144,7 @@ func printKeyAdvice(w io.Writer, k sealkey.Key, what string) error {
 	if what != "" {
 		what += "\n\n"
 	}
-	_, err := fmt.Fprintf(w, "This is key %s. Write it down on paper, with this name, and keep the paper elsewhere than\nthe disks: without the key nobody can read what was encrypted with it.\n\n%s", k.ID(), what)
+	_, err := fmt.Fprintf(w, "This is key %s. Write it down on paper, with this name, and keep the paper away from\nthe disks: without the key nobody can read the data that it encrypts.\n\n%s", k.ID(), what)
 	return err
 }
 
@@ -157,7 +157,7 @@ func addSealKey(path string, l sealkey.Line, now time.Time) (first bool, err err
 	}
 	keys, err := sealkey.Parse(string(have))
 	if err != nil {
-		return false, fmt.Errorf("%s does not hold only keys, and stays as it is: %w", path, err)
+		return false, fmt.Errorf("%s contains more than keys, and was not changed: %w", path, err)
 	}
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, secret)
 	if err != nil {

@@ -25,7 +25,7 @@ func Command(c *command.CLI) *cobra.Command {
 	}
 	key.AddCommand(newRootCommand(), wrapRootsCommand(),
 		sealStatusView(c, "list", "List root keys and named keys", "  hangar seal key list", printSealKeys),
-		sealKeyAction(c, adminv2.CreateSealKey, "Create a named key, which clients select with SSE-KMS", "The key %s is made"),
+		sealKeyAction(c, adminv2.CreateSealKey, "Create a named key, which clients select with SSE-KMS", "Created the key %s"),
 		sealKeyAction(c, adminv2.RotateSealKey, "Rotate a named key; new objects use the new version", "The key %s has a new version"),
 		sealKeyAction(c, adminv2.RetireSealKey, "Stop encrypting new data with a named key, or with a root key given by its id", "The key %s is retired; its objects stay readable"))
 	cmd.AddCommand(key, sealStatusView(c, "status", "Show which data is encrypted at rest, and which is not yet", "  hangar seal status", printSealStatus),
@@ -66,7 +66,7 @@ starts another pass if the work has finished.`,
 			if cmd.Flags().Changed("tranquility") {
 				in.Tranquility = &tranquility
 			}
-			return command.ShowPost(c, cmd, "SteerSealing", nil, in, command.Message("Old data is being sealed: hangar seal status shows how far"))
+			return command.ShowPost(c, cmd, "SteerSealing", nil, in, command.Message("Existing data is being encrypted: hangar seal status shows the progress"))
 		},
 	}
 	cmd.Flags().IntVar(&tranquility, "tranquility", 2, "throttling: sleep this many times as long as each step took, 0 to 99")
@@ -77,7 +77,7 @@ func sealPause(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "pause", Short: "Pause the encryption of existing plaintext data", Args: cobra.NoArgs, Example: "  hangar seal pause",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowPost(c, cmd, "SteerSealing", nil, adminv2.SealingChange{Paused: true}, command.Message("Old data stays as it is until hangar seal start; new data is sealed"))
+			return command.ShowPost(c, cmd, "SteerSealing", nil, adminv2.SealingChange{Paused: true}, command.Message("Encryption of existing data is paused until hangar seal start; new data is encrypted"))
 		},
 	}
 }
@@ -88,17 +88,17 @@ func sealReset(c *command.CLI) *cobra.Command {
 		Long: `Start the servers with a new root key first. Nothing is deleted: if you find an old
 root key later, add it to the key file, and all data is readable again.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := c.Confirm(cmd, "Go on without the old keys, so that sealed objects and secret keys stay unreadable?"); err != nil {
+			if err := c.Confirm(cmd, "Continue without the old keys, so that encrypted objects and secret keys stay unreadable?"); err != nil {
 				return err
 			}
 			return command.ShowPost(c, cmd, "ChangeSealKey", nil, adminv2.SealKeyChange{Action: adminv2.ResetSealKeys},
-				command.Message("The cluster has new keys. Give each access key a new secret: hangar key renew KEY --keep 0"))
+				command.Message("The cluster has new keys. Give each access key a new secret: hangar key rotate KEY --keep 0"))
 		},
 	})
 }
 
 func printSealKeys(p *terminal.Page, s adminv2.SealStatus) {
-	t := terminal.NewTable("ID", "NAME", "VERSIONS", "MADE", "STATE")
+	t := terminal.NewTable("ID", "NAME", "VERSIONS", "CREATED", "STATE")
 	for _, k := range s.Keys {
 		name, state := any(k.Name), terminal.Good("in use")
 		if k.Name == "" {
@@ -116,28 +116,28 @@ func printSealKeys(p *terminal.Page, s adminv2.SealStatus) {
 
 func printSealStatus(p *terminal.Page, s adminv2.SealStatus) {
 	if !s.Keyring {
-		p.Line(terminal.Warn("Secrets, tags, K2V values and old objects are not sealed"), ": ", cmp.Or(s.Obstacle, "sealing is about to begin"))
+		p.Line(terminal.Warn("Secrets, tags, K2V values and old objects are not encrypted"), ": ", cmp.Or(s.Obstacle, "encryption is about to begin"))
 		return
 	}
-	secrets := terminal.Good("sealed")
+	secrets := terminal.Good("encrypted")
 	if !s.SecretsSealed {
-		secrets = terminal.Warn("being sealed")
+		secrets = terminal.Warn("being encrypted")
 	}
-	p.Line("New data  ", terminal.Good("sealed"))
+	p.Line("New data  ", terminal.Good("encrypted"))
 	p.Line("Secrets   ", secrets)
 	printSignatures(p, s)
 	old := s.OldData
-	done := fmt.Sprintf("%d of %d buckets, %s objects and items seen, %s sealed (%s)",
+	done := fmt.Sprintf("%d of %d buckets, %s objects and items checked, %s encrypted (%s)",
 		old.BucketsDone, old.Buckets, terminal.Count(old.Seen), terminal.Count(old.Sealed), terminal.Bytes(old.Bytes))
 	switch {
 	case old.Finished:
-		p.Line("Old data  ", terminal.Good("sealed"))
+		p.Line("Old data  ", terminal.Good("encrypted"))
 	case old.Paused:
 		p.Line("Old data  ", terminal.Warn("paused"), ": ", done)
 	case old.Waiting:
 		p.Line("Old data  ", terminal.Warn("waiting for the next round"), ": ", done)
 	default:
-		p.Line("Old data  ", terminal.Warn("being sealed"), ": ", done)
+		p.Line("Old data  ", terminal.Warn("being encrypted"), ": ", done)
 	}
 	if old.Problem != "" && !old.Finished {
 		p.Line("          ", terminal.Count(old.Left), " left in plaintext. Last problem: ", old.Problem)
@@ -146,6 +146,6 @@ func printSealStatus(p *terminal.Page, s adminv2.SealStatus) {
 		p.Line(terminal.Bad("On this admin process " + s.Obstacle))
 	}
 	if len(s.Lacking) > 0 {
-		p.Line("Without a key, and so closed to clients: ", strings.Join(s.Lacking, "; "))
+		p.Line("Refusing clients for lack of a root key: ", strings.Join(s.Lacking, "; "))
 	}
 }
