@@ -29,3 +29,17 @@ func Confirm(nc *nats.Conn, within time.Duration) error {
 	}
 	return err
 }
+
+// awaitSubscriptions waits for NATS to register the subscriptions, and fails only if the connection
+// is closed. During an outage they take effect on reconnect, like those made before it. Only the
+// first call of an outage waits, so that a starting process can still be stopped promptly.
+func (c *Conn) awaitSubscriptions() error {
+	if c.unconfirmed.Load() && c.nc.IsReconnecting() {
+		return nil
+	}
+	c.unconfirmed.Store(Confirm(c.nc, c.timeout) != nil)
+	if c.nc.IsClosed() {
+		return nats.ErrConnectionClosed
+	}
+	return nil
+}

@@ -67,6 +67,8 @@ type Options struct {
 	// as "meta.row", and what it returns is told of each request: how long it
 	// took with its wait for a worker, and how it failed.
 	Observe func(operation string) func(took time.Duration, err error)
+	// ObserveContext, unless nil, replaces Observe. The context carries the caller's span.
+	ObserveContext func(operation string) func(ctx context.Context, took time.Duration, err error)
 	// Logger gets panics of handlers and changes of the connection;
 	// slog.Default() when nil.
 	Logger *slog.Logger
@@ -87,6 +89,12 @@ func (o *Options) setDefaults() {
 	}
 	if o.Observe == nil {
 		o.Observe = func(string) func(time.Duration, error) { return func(time.Duration, error) {} }
+	}
+	if o.ObserveContext == nil {
+		o.ObserveContext = func(operation string) func(context.Context, time.Duration, error) {
+			observe := o.Observe(operation)
+			return func(_ context.Context, took time.Duration, err error) { observe(took, err) }
+		}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
@@ -111,7 +119,7 @@ type Conn struct {
 	dial    func(ctx context.Context, addr string) (net.Conn, error) // nil: as TCP does
 	timeout time.Duration
 	tracer  trace.Tracer // nil when not tracing
-	observe func(operation string) func(time.Duration, error)
+	observe func(operation string) func(context.Context, time.Duration, error)
 	log     *slog.Logger
 
 	mux  mux
@@ -138,6 +146,8 @@ type Conn struct {
 	closed  sync.Once
 	running sync.WaitGroup // the dispatcher, goHome and monitorServer
 
+	unconfirmed atomic.Bool // NATS did not confirm the latest subscriptions
+
 	joined atomic.Int64 // when the server should have taken in all subjects after a reconnection, in Unix ns
 	pinged atomic.Int64 // when monitorServer sent its unanswered ping, in Unix ns; 0 if there is none
 }
@@ -153,7 +163,7 @@ var (
 func Connect(ctx context.Context, o Options) (*Conn, error) {
 	o.setDefaults()
 	c := &Conn{
-		node: o.Node, lane: o.Lane, dial: o.Dial, timeout: o.Timeout, log: o.Logger, observe: o.Observe,
+		node: o.Node, lane: o.Lane, dial: o.Dial, timeout: o.Timeout, log: o.Logger, observe: o.ObserveContext,
 		buffers:   o.Buffers,
 		work:      newLimiter(o.Workers, o.Queue, o.QueueBytes),
 		requests:  make(chan *nats.Msg, o.Queue+o.Workers),

@@ -28,7 +28,7 @@ type endpoint struct {
 	conn    *Conn
 	subject string
 	name    string // of its spans
-	observe func(took time.Duration, err error)
+	observe func(ctx context.Context, took time.Duration, err error)
 	handler Handler
 	sub     *nats.Subscription // guarded by conn.mu
 }
@@ -75,7 +75,7 @@ func (c *Conn) handleAll(group string, handlers map[string]Handler) (stops map[s
 		// The server must know of the subscriptions before anyone relies on them. While it
 		// takes in many it has no time for others on this connection.
 		if len(all)%joinedAtOnce == 0 || len(all) == len(handlers) {
-			if err := Confirm(c.nc, c.timeout); err != nil {
+			if err := c.awaitSubscriptions(); err != nil {
 				return fail(fault.Wrap(fault.Unavailable, err, "serving %s", subject))
 			}
 		}
@@ -198,7 +198,7 @@ func (e *endpoint) serve(ctx context.Context, m Message) (a Answer, began bool) 
 		a.Message, err = e.protected(ctx, m)
 		return err
 	})
-	e.observe(time.Since(received), a.Err)
+	e.observe(ctx, time.Since(received), a.Err)
 	if a.Err != nil {
 		a.Message = Message{}
 	}
