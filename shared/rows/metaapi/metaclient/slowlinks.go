@@ -130,6 +130,13 @@ type exchange struct {
 // exchange sends a request to the replicas of the operation's row, like rpc.Caller.Gather. Requests
 // that leave the zone go through package metafar.
 func (o *operation) exchange(ctx context.Context, x exchange) error {
+	if o.without != nil {
+		// A message to all replicas may need a NATS server beyond the failed link. A replica in this
+		// process is reached without one.
+		if local := o.reachable(x.target); !o.links.Cross(local.Nodes) {
+			x.target = local
+		}
+	}
 	if !o.links.Cross(x.target.Nodes) {
 		ctx, *x.cancel = o.within(ctx, x.within)
 		defer (*x.cancel)()

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/outage"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // staleReadTimeout bounds a stale read from the reachable nodes. A stale read is the last fallback
@@ -57,6 +58,20 @@ func (c *Client) getStale(ctx context.Context, keys []metaapi.RowKey, out *outag
 		}
 	}
 	return got
+}
+
+// reachable returns the target of a stale read without the replicas in unreachable zones.
+func (o *operation) reachable(all rpc.Target) rpc.Target {
+	t := rpc.Target{Subject: all.Subject}
+	for i, n := range all.Nodes {
+		if o.without.Silent(o.zone(n)) {
+			continue
+		}
+		if t.Nodes = append(t.Nodes, n); all.Doors != nil {
+			t.Doors = append(t.Doors, all.Doors[i])
+		}
+	}
+	return t
 }
 
 // listStale lists the rows of the reachable nodes. If the reachable nodes lack some partitions, the
