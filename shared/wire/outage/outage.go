@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // Outage lists the zones that are unreachable. An Outage is immutable, and serves as the error for
@@ -25,6 +27,8 @@ type Outage struct {
 
 	// unconfirmed names the unreachable zones that may merely be in the middle of a NATS failover.
 	unconfirmed []string
+	// nodes holds the nodes of each zone.
+	nodes map[string][]object.NodeID
 }
 
 // confirmed returns the outage without the zones that may merely be in a NATS failover, or nil if
@@ -37,7 +41,7 @@ func (o *Outage) confirmed() *Outage {
 	if len(zones) == 0 {
 		return nil
 	}
-	return &Outage{Home: o.Home, Zones: zones}
+	return &Outage{Home: o.Home, Zones: zones, nodes: o.nodes}
 }
 
 // Zone is an unreachable zone.
@@ -103,4 +107,10 @@ func Of(err error) *Outage {
 
 // unavailable wraps o in an Unavailable error, which tells the caller that the request had no
 // effect.
-func unavailable(o *Outage) error { return fault.Wrap(fault.Unavailable, o, "") }
+func unavailable(o *Outage) error {
+	var nodes []object.NodeID
+	for _, z := range o.Zones {
+		nodes = append(nodes, o.nodes[z.Name]...)
+	}
+	return failednodes.Wrap(fault.Wrap(fault.Unavailable, o, ""), nodes...)
+}

@@ -217,6 +217,9 @@ func (w *Watch) step() {
 	}
 	names := slices.Collect(maps.Keys(zones))
 	ask, out := w.known.step(now, names)
+	if out != nil {
+		out.nodes = zones
+	}
 	w.now.Store(out)
 	if len(w.waiting) == 0 && (out == nil || now.Sub(w.lastWaiter) > keepPingingFor) {
 		w.asking = false

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -134,9 +135,10 @@ func (h *health) noQuorumError(q *quorum) error {
 	defer h.mu.Unlock()
 	present := slices.DeleteFunc(q.open(), func(node object.NodeID) bool { return h.record(node).absent() })
 	if !q.enough(present) {
-		return fault.New(fault.Unavailable, "only %d of %d replicas answer", len(q.acked)+len(present), len(q.nodes))
+		absent := slices.DeleteFunc(q.open(), func(node object.NodeID) bool { return slices.Contains(present, node) })
+		return failednodes.Wrap(fault.New(fault.Unavailable, "only %d of %d replicas answer", len(q.acked)+len(present), len(q.nodes)), absent...)
 	}
-	return fault.New(fault.Overloaded, "the replicas accept blocks too slowly")
+	return q.withFailedNodes(fault.New(fault.Overloaded, "the replicas accept blocks too slowly"))
 }
 
 // transfer is a block in flight to one node.

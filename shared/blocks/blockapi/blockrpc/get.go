@@ -8,6 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -38,7 +39,7 @@ func (c *Client) Get(ctx context.Context, h object.Hash) ([]byte, error) {
 			return plain, nil
 		}
 		if !c.movesOn(ctx, at.epoch, errs) {
-			return nil, combine(h, errs)
+			return nil, failednodes.Wrap(combine(h, errs), members(at.sets)...)
 		}
 	}
 	at, err := c.place(h)
@@ -47,7 +48,7 @@ func (c *Client) Get(ctx context.Context, h object.Hash) ([]byte, error) {
 	}
 	plain, errs := c.getAt(ctx, at, h)
 	if len(errs) > 0 {
-		return nil, combine(h, errs)
+		return nil, failednodes.Wrap(combine(h, errs), members(at.sets)...)
 	}
 	return plain, nil
 }

@@ -1,8 +1,10 @@
 package blockrpc
 
 import (
+	"maps"
 	"slices"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -138,7 +140,9 @@ func final(err error) bool {
 }
 
 // err explains why the quorum was missed: the kind that tells the caller most.
-func (q *quorum) err(what string) error {
+func (q *quorum) err(what string) error { return q.withFailedNodes(q.cause(what)) }
+
+func (q *quorum) cause(what string) error {
 	for _, k := range []fault.Kind{fault.Invalid, fault.Corrupt, fault.StorageFull, fault.Overloaded} {
 		for _, err := range q.failed {
 			if fault.Is(err, k) {
@@ -150,4 +154,14 @@ func (q *quorum) err(what string) error {
 		return fault.Wrap(fault.Unavailable, err, "%s: %d of %d replicas", what, len(q.acked), len(q.nodes))
 	}
 	return fault.New(fault.Unavailable, "%s: %d of %d replicas answered", what, len(q.acked), len(q.nodes))
+}
+
+// withFailedNodes records in err the replicas that have not acknowledged. If failures alone prevent
+// a quorum, the other replicas may not have had the time to answer, and are left out.
+func (q *quorum) withFailedNodes(err error) error {
+	pending := slices.DeleteFunc(slices.Clone(q.nodes), func(n object.NodeID) bool { return q.failed[n] != nil || slices.Contains(q.acked, n) })
+	if !q.enough(pending) {
+		pending = nil
+	}
+	return failednodes.Wrap(err, slices.AppendSeq(pending, maps.Keys(q.failed))...)
 }

@@ -8,10 +8,12 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -193,6 +195,9 @@ type operation struct {
 	slot     *slot
 	err      error // the last that a member gave
 	admitted admitted
+	// answered holds the members whose latest reply was no error, and that have not timed out since.
+	// inRound holds the members that replied in the current round.
+	answered, inRound register.Set
 	// notes are left beside the row; nil for none.
 	notes metaapi.Notes
 	// quorum says that a read never takes the first answer.
@@ -432,6 +437,7 @@ func (o *operation) round(ctx context.Context, e register.Effect) register.Effec
 	if e.BodyFrom >= 0 && !o.bodyCame {
 		o.shun(a.BodyFrom.Node)
 	}
+	o.answered &= o.inRound
 	return o.co.Timeout(e.Round)
 }
 
@@ -461,7 +467,7 @@ func stayed(err error) bool {
 // gather is one exchange; o.next is what the coordinator wants after it.
 func (o *operation) gather(ctx context.Context, e register.Effect, m rpc.Message) error {
 	o.sent, o.next, o.bodyCame, o.straggler = e, register.Effect{}, false, nil
-	o.began = time.Now()
+	o.began, o.inRound = time.Now(), 0
 	err := o.exchange(ctx, exchange{o.slot.target, m, valueBytes(e.Request), e.Within, &o.cancel, o.hear})
 	if o.straggler != nil {
 		o.straggler.Stop()
@@ -498,6 +504,12 @@ func (o *operation) answer(round, member int, a rpc.Answer) register.Effect {
 // done before what it refuses now.
 func (o *operation) reply(round, member int, reply *register.Reply, err error, again bool) register.Effect {
 	why := register.Absent
+	if member >= 0 {
+		o.inRound |= 1 << member
+		if o.answered &^= 1 << member; err == nil {
+			o.answered |= 1 << member
+		}
+	}
 	switch {
 	case err != nil:
 		o.err, why = err, failure(err)
@@ -551,15 +563,22 @@ func (o *operation) outcome(ctx context.Context, res register.Result) error {
 	case register.Declined:
 		return res.Err
 	case register.Rejected:
-		return fault.Wrap(fault.KindOf(o.err), o.err, "too many metadata nodes refused")
+		return o.withFailedNodes(fault.Wrap(fault.KindOf(o.err), o.err, "too many metadata nodes refused"), o.inRound)
 	case register.Indeterminate:
-		return lost(fault.Indeterminate, cause, "whether the row was written is not known")
+		return o.withFailedNodes(lost(fault.Indeterminate, cause, "whether the row was written is not known"), ^register.Set(0))
 	default:
 		if canceled {
 			return fault.Wrap(fault.Canceled, ctx.Err(), "waiting for metadata nodes")
 		}
-		return lost(fault.Unavailable, cause, "too few metadata nodes answered in time")
+		return o.withFailedNodes(lost(fault.Unavailable, cause, "too few metadata nodes answered in time"), ^register.Set(0))
 	}
+}
+
+// withFailedNodes records in err which of the given members failed or did not answer.
+func (o *operation) withFailedNodes(err error, among register.Set) error {
+	return failednodes.Wrap(err, slices.DeleteFunc(slices.Clone(o.slot.target.Nodes), func(n object.NodeID) bool {
+		return o.slot.set(n)&among&^o.answered == 0
+	})...)
 }
 
 // lost makes an error of kind k with a cause, if one is known.

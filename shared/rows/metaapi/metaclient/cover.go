@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -93,6 +95,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 	ctx, done := c.outages.While(ctx, lacks)
 	defer done()
 	lost := map[object.NodeID]bool{}
+	failed := map[object.NodeID]bool{} // unlike lost, it is never cleared
 	var last error
 	for {
 		if err := context.Cause(ctx); outage.Of(err) != nil {
@@ -103,7 +106,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 			if last == nil {
 				last = err
 			}
-			return fault.Wrap(fault.KindOf(err), last, "the metadata nodes did not answer in time")
+			return failednodes.Wrap(fault.Wrap(fault.KindOf(err), last, "the metadata nodes did not answer in time"), slices.Collect(maps.Keys(failed))...)
 		}
 		p := c.place()
 		if len(p.slots) == 0 {
@@ -114,7 +117,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 		nodes, err := c.covering(p, parts(p), lost, one)
 		if err != nil {
 			if k := fault.KindOf(last); last != nil && failure(last) == register.Refusing {
-				return fault.Wrap(k, last, "too few metadata nodes are willing")
+				return failednodes.Wrap(fault.Wrap(k, last, "too few metadata nodes are willing"), slices.Collect(maps.Keys(failed))...)
 			}
 			if last == nil {
 				last = err
@@ -139,7 +142,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 		case errors.As(err, &gone) && ctx.Err() == nil:
 			last = gone.err
 			c.shun(gone.node)
-			lost[gone.node] = true
+			lost[gone.node], failed[gone.node] = true, true
 		case ctx.Err() != nil:
 			last = err
 		default:
