@@ -1,11 +1,14 @@
 package process
 
 import (
+	"context"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel/trace"
 
+	"hangar.example/hangar.git/internal/exemplar"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -42,9 +45,15 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 
 // Observe is for rpc.Options.
 func (m *Metrics) Observe(operation string) func(took time.Duration, err error) {
+	observe := m.ObserveContext(operation)
+	return func(took time.Duration, err error) { observe(context.Background(), took, err) }
+}
+
+// ObserveContext is like Observe, and adds the trace of the request as an exemplar.
+func (m *Metrics) ObserveContext(operation string) func(ctx context.Context, took time.Duration, err error) {
 	seconds := m.seconds.WithLabelValues(operation)
-	return func(took time.Duration, err error) {
-		seconds.Observe(took.Seconds())
+	return func(ctx context.Context, took time.Duration, err error) {
+		exemplar.Observe(seconds, took, trace.SpanContextFromContext(ctx))
 		if err != nil {
 			m.errors.WithLabelValues(operation, fault.KindOf(err).String()).Inc()
 		}
