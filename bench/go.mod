@@ -31,6 +31,9 @@ require (
 	gopkg.in/ini.v1 v1.67.3 // indirect
 )
 
-require hangar.example/hangar.git v0.0.0
+require (
+	github.com/hanwen/go-fuse/v2 v2.12.1
+	hangar.example/hangar.git v0.0.0
+)
 
 replace hangar.example/hangar.git => ../

@@ -98,6 +98,15 @@ func (c *Client) DoSeen(token, method, key, query string, body []byte, keep bool
 	return c.do(tokenHeader, token, method, key, query, body, keep)
 }
 
+// GetRange reads and discards size bytes of an object.
+func (c *Client) GetRange(key string, offset, size int) error {
+	r, err := c.do("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+size-1), fasthttp.MethodGet, key, "", nil, false)
+	if err == nil && r.Bytes != int64(size) {
+		return fmt.Errorf("GET %s: got %d bytes for a range of %d", key, r.Bytes, size)
+	}
+	return err
+}
+
 // Configure puts a setting of the bucket, such as "lifecycle".
 func (c *Client) Configure(setting string, document []byte) error {
 	sum := md5.Sum(document)

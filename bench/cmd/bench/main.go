@@ -16,6 +16,8 @@ import (
 	"regexp"
 	"syscall"
 	"time"
+
+	"hangar.example/hangar.git/bench/internal/harddisk"
 )
 
 func main() {
@@ -45,7 +47,11 @@ func main() {
 	copies := flag.Bool("copies", false, "measure large uploads with three copies beside a floor that only writes three copies")
 	targets := flag.Bool("targets", false, "measure small writes while targets of events hear of them")
 	report := o.reportFlags()
+	serveDisk := flag.String(harddisk.ServeFlag, "", "internal: serve a simulated hard disk in this directory")
 	flag.Parse()
+	if *serveDisk != "" {
+		exit(harddisk.Serve(*serveDisk))
+	}
 	what, turn := run, 3*time.Second
 	switch {
 	case *report:
@@ -83,10 +89,15 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := o.within(ctx, what)
 	stop()
+	exit(err)
+}
+
+func exit(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
+	os.Exit(0)
 }
 
 // reportFlags defines the flag -report and its settings.
@@ -97,6 +108,7 @@ func (o *options) reportFlags() (report *bool) {
 	flag.IntVar(&o.listed, "listed", 2000, "with -report: objects that list reads, 500 per prefix")
 	flag.IntVar(&o.refill, "refill", 3000, "with -report: MiB of large objects on the replaced disk, and a quarter as much of small ones; needs four times the space")
 	flag.IntVar(&o.objects, "objects", 10_000_000, "with -report: objects in the large store, which is compared with one of a hundredth as many")
+	flag.Float64Var(&o.share, "share", 0.05, "with -report: the share of a core for each process in the section scaling; at least 0.05")
 	return flag.Bool("report", false, "measure all tables and the chart of docs/performance.md")
 }
 

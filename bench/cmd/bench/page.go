@@ -32,7 +32,7 @@ const (
 
 // Patterns for the servers that the page compares.
 const (
-	oneProcessServers = "^(Hangar|Garage|MinIO, 4 drives|SeaweedFS)$"
+	oneProcessServers = "^(Hangar|Garage|MinIO|SeaweedFS)$"
 	replicatedServers = "^(" + threeCopies + "|Garage, 3 nodes|MinIO, 4 nodes)$"
 )
 
@@ -41,9 +41,15 @@ func sections() []section {
 		{"setup", reportSetup},
 		{oneProcessSection, reportOneProcess},
 		{separateSection, reportReplicated},
+		diskSection("hard disk", 1, requestRows(), oneProcess, "MinIO"),
+		diskSection("hard disk array", 4, requestRows(), fourDisks, "MinIO, 4 drives"),
+		diskSection("hard disk replicas", 3, selectRows(requestRows(), regexp.MustCompile("4 MiB")), threeCopies),
+		diskSection("hard disk maintenance", 2, maintenanceRows(), oneProcess),
+		refillSection("hard disk refill", 3),
+		{"scaling", reportScaling},
 		{"encryption", reportEncryption},
 		{"webhook", reportWebhook},
-		{"refill", reportRefill},
+		refillSection("refill", 0),
 		{"scale", reportScale},
 		{"baseline", reportBaseline},
 		{idleSection, func(ctx context.Context, o options) error {
@@ -117,7 +123,14 @@ func caption(format string, args ...any) string {
 }
 
 func (o options) turnsCaption() string {
-	return caption("the median of %d rounds, with turns of up to %v", o.rounds, o.turn)
+	return caption("%s, with turns of up to %v", o.roundsText(), o.turn)
+}
+
+func (o options) roundsText() string {
+	if o.rounds == 1 {
+		return "one round"
+	}
+	return fmt.Sprintf("the median of %d rounds", o.rounds)
 }
 
 // table formats a Markdown table. The first row is its header.
@@ -165,7 +178,7 @@ func compareStores(ctx context.Context, o options, pattern string, copies int64)
 	if err != nil {
 		return nil, err
 	}
-	return compareInTurn(ctx, o, all, append(workloadsNamed("PUT 4KiB", "GET 4KiB"), warpWorkloads(ctx, o, copies)...))
+	return compareInTurn(ctx, o, all, append(workloadsNamed("PUT 4KiB", "GET 4KiB", "HEAD", rangeName), warpWorkloads(ctx, o, copies)...))
 }
 
 func workloadsNamed(names ...string) []workload {
@@ -173,7 +186,7 @@ func workloadsNamed(names ...string) []workload {
 }
 
 func reportOneProcess(ctx context.Context, o options) error {
-	c, err := compareStores(ctx, o, oneProcessServers, 2) // MinIO's parity doubles the data
+	c, err := compareStores(ctx, o, oneProcessServers, 1)
 	if err != nil {
 		return err
 	}

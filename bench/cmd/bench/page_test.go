@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -77,5 +78,29 @@ func TestWarpMix(t *testing.T) {
 		if got := 100 * strings.Count(warpMix, operation) / len(warpMix); got != percent {
 			t.Errorf("%s: %d %%, want %d %%", operation, got, percent)
 		}
+	}
+}
+
+func TestSelectedReadsIncludeTheirUploads(t *testing.T) {
+	for pattern, want := range map[string][]string{
+		"beside 7":   {"PUT 64 MiB, 8 clients", "GET 64 MiB, uploaded beside 7 others"},
+		"PUT 4 KiB$": {"PUT 4 KiB"},
+	} {
+		var got []string
+		for _, row := range selectRows(requestRows(), regexp.MustCompile(pattern)) {
+			got = append(got, row.name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("-only %s selects %q, want %q", pattern, got, want)
+		}
+	}
+}
+
+func TestCPUCgroupInBothVersions(t *testing.T) {
+	if dir, v2 := cpuCgroup("0::/user.slice/a:b.scope\n"); dir != "/sys/fs/cgroup/user.slice/a:b.scope" || !v2 {
+		t.Errorf("cgroup v2: %s, %t", dir, v2)
+	}
+	if dir, v2 := cpuCgroup("3:cpuset:/\n2:cpu,cpuacct:/jobs\n0::/other\n"); dir != "/sys/fs/cgroup/cpu/jobs" || v2 {
+		t.Errorf("cgroup v1: %s, %t", dir, v2)
 	}
 }

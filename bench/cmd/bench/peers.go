@@ -17,6 +17,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"hangar.example/hangar.git/bench/internal/harddisk"
 	"hangar.example/hangar.git/bench/load"
 )
 
@@ -37,6 +38,8 @@ type server struct {
 	// node names the process that -faults disrupts: one of three nodes that store blocks. It is empty
 	// for other configurations.
 	node string
+	// disks is the number of its drives that are simulated hard disks.
+	disks int
 	// env holds additional environment variables.
 	env   []string
 	start func(ctx context.Context, s *side, o options) error
@@ -44,6 +47,7 @@ type server struct {
 
 const (
 	oneProcess  = "Hangar"
+	fourDisks   = "Hangar, 4 disks"
 	oneCopy     = "Hangar, 1 copy"
 	threeCopies = "Hangar, 3 copies"
 
@@ -65,20 +69,18 @@ func servers() []server {
 		hangarServer(oneProcess),
 		{name: "Garage", durability: "1 copy, not synced", baseline: oneProcess, program: "garage", start: startGarage(1, false)},
 		{name: "Garage, fsync", durability: "1 copy, synced", baseline: oneProcess, writesOnly: true, program: "garage", start: startGarage(1, true)},
-		{name: "MinIO, 4 drives", durability: "2 parts and 2 of parity, synced", baseline: oneProcess, program: "minio", start: startMinIO(1)},
+		{name: "MinIO", durability: "1 copy, synced", baseline: oneProcess, program: "minio", start: startMinIO(1, 1)},
 		{name: "SeaweedFS", durability: "1 copy, not synced", baseline: oneProcess, program: "weed", start: startSeaweedFS(false)},
 		{name: "SeaweedFS, fsync", durability: "1 copy, synced", baseline: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
-		{name: oneCopy, separate: true, durability: "1 copy, synced", start: func(ctx context.Context, s *side, o options) error {
-			return s.startCluster(ctx, o, s.dataDir(), 1)
-		}},
+		{name: fourDisks, durability: "2 copies, synced", start: startOnFourDisks},
+		{name: "MinIO, 4 drives", durability: "2 parts and 2 of parity, synced", baseline: fourDisks, program: "minio", start: startMinIO(1, 4)},
+		{name: oneCopy, separate: true, durability: "1 copy, synced", start: topology{gateways: 1, nodes: 1, copies: 1}.start},
 		{name: "SeaweedFS, 4 processes", separate: true, durability: "1 copy, not synced", baseline: oneCopy, program: "weed", start: startSeaweedFSApart},
-		{name: threeCopies, separate: true, durability: "3 copies, 2 of them synced", node: "blocks-3", start: func(ctx context.Context, s *side, o options) error {
-			return s.startCluster(ctx, o, s.dataDir(), 3)
-		}},
+		{name: threeCopies, separate: true, durability: "3 copies, 2 of them synced", node: "blocks-3", start: topology{gateways: 1, nodes: 3, copies: 3}.start},
 		{name: "Hangar, 3 machines", separate: true, durability: "3 copies, 2 of them synced", start: startMachines},
 		{name: "Garage, 3 nodes", separate: true, durability: "3 copies, not synced", baseline: threeCopies, program: "garage", node: "garage-3", start: startGarage(3, false)},
 		{name: "Garage, 3 nodes, fsync", separate: true, durability: "3 copies, 2 of them synced", baseline: threeCopies, writesOnly: true, program: "garage", start: startGarage(3, true)},
-		{name: "MinIO, 4 nodes", separate: true, durability: "2 parts and 2 of parity, synced", baseline: threeCopies, program: "minio", start: startMinIO(4)},
+		{name: "MinIO, 4 nodes", separate: true, durability: "2 parts and 2 of parity, synced", baseline: threeCopies, program: "minio", start: startMinIO(4, 4)},
 	}
 }
 
@@ -122,6 +124,14 @@ func (v server) open(ctx context.Context, o options) (*side, error) {
 		return nil, err
 	}
 	s := &side{name: v.name, dir: dir, env: v.env}
+	for i := range v.disks {
+		disk, err := harddisk.New(s.mountPoint(i))
+		if err != nil {
+			s.stop()
+			return nil, err
+		}
+		s.disks = append(s.disks, disk)
+	}
 	err = v.start(ctx, s, o)
 	first := func() error { return fill("first", 100, 4*kib)(s.client) }
 	if err == nil && v.program == "weed" { // its gateway accepts requests before its volumes exist
@@ -339,16 +349,16 @@ func (a adminAPI) call(ctx context.Context, method, operation string, in, out an
 	return json.Unmarshal(answer, out)
 }
 
-// startMinIO runs MinIO with four drives, as one process or as one process per drive.
-func startMinIO(processes int) func(context.Context, *side, options) error {
+// startMinIO runs MinIO as one process, or as one process per drive.
+func startMinIO(processes, driveCount int) func(context.Context, *side, options) error {
 	return func(ctx context.Context, s *side, o options) error {
 		at, err := addresses(ctx, processes)
 		if err != nil {
 			return err
 		}
-		drives := make([]string, 4)
+		drives := make([]string, driveCount)
 		for i := range drives {
-			drives[i] = filepath.Join(s.dir, fmt.Sprint("drive-", i+1))
+			drives[i] = s.drive(i)
 			if processes > 1 {
 				drives[i] = "http://" + at[i] + drives[i]
 			}

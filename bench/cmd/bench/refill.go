@@ -20,12 +20,23 @@ import (
 	"hangar.example/hangar.git/shared/runtime/child"
 )
 
+func refillSection(name string, disks int) section {
+	return section{name, func(ctx context.Context, o options) error { return reportRefill(ctx, o, name, disks) }}
+}
+
 // reportRefill measures how fast a block node refills a replaced disk from the two other replicas,
 // against cp and sync of the old disk's files. Small objects are just too large to be inline.
-func reportRefill(ctx context.Context, o options) error {
+func reportRefill(ctx context.Context, o options, section string, disks int) error {
 	cluster := servers()[slices.IndexFunc(servers(), func(v server) bool { return v.name == threeCopies })]
+	largeMiB := o.refill
+	if cluster.disks = disks; disks > 0 {
+		largeMiB /= 5 // simulated disks keep their data in memory
+	}
 	rows := [][]string{{"objects", "cp and sync", "refill", "ratio"}}
-	for _, objects := range []stock{{"large", max(o.refill/10, 1), 10 * mib}, {"small", max(o.refill, 1) * 2, 64 * kib}} {
+	for _, objects := range []stock{{"large", max(largeMiB/10, 1), 10 * mib}, {"small", max(o.refill, 1) * 2, 64 * kib}} {
+		if !o.runs(workload{name: objects.prefix}) {
+			continue
+		}
 		err := cluster.with(ctx, o, func(s *side) error {
 			copies, refills, err := measureRefill(ctx, o, s, cluster.node, objects)
 			if err != nil {
@@ -40,7 +51,7 @@ func reportRefill(ctx context.Context, o options) error {
 			return fmt.Errorf("%s objects: %w", objects.prefix, err)
 		}
 	}
-	return o.publish("refill", caption("the median of %d rounds, with the files evicted from the page cache", o.rounds)+table(rows))
+	return o.publish(section, caption("%s, with the files evicted from the page cache", o.roundsText())+table(rows))
 }
 
 // middle returns the median of rates.
@@ -49,6 +60,9 @@ func middle(rates []float64) float64 { return slices.Sorted(slices.Values(rates)
 // measureRefill returns the MiB/s of cp and of the refill in each round. The time of a refill
 // includes the node's start.
 func measureRefill(ctx context.Context, o options, s *side, name string, objects stock) (copies, refills []float64, err error) {
+	if err := errors.Join(os.MkdirAll(s.mountPoint(0), 0o700), os.MkdirAll(s.mountPoint(2), 0o700)); err != nil {
+		return nil, nil, err
+	}
 	node, err := takeOver(ctx, s, name)
 	if err != nil {
 		return nil, nil, err
@@ -67,11 +81,11 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 		return nil, nil, err
 	}
 	timed := func(rates *[]float64, step func() error) error {
-		if err := errors.Join(calm(ctx, s.dir, []*side{s}), evictTree(s.dir)); err != nil {
+		if err := errors.Join(calm(ctx, s.dir, []*side{s}), s.sync(), evictTree(s.dir)); err != nil {
 			return err
 		}
 		began := time.Now()
-		err := errors.Join(step(), syncFileSystem(s.dir))
+		err := errors.Join(step(), s.sync())
 		*rates = append(*rates, size/mib/time.Since(began).Seconds())
 		return err
 	}
@@ -82,7 +96,7 @@ func measureRefill(ctx context.Context, o options, s *side, name string, objects
 		_, err := node.awaitMetric(ctx, node.diskMetric(), size)
 		return err
 	}
-	copied := filepath.Join(s.dir, "copy")
+	copied := s.drive(0)
 	for range o.rounds {
 		cp := exec.CommandContext(ctx, "cp", "-r", "--reflink=never", node.disk, copied)
 		if err := errors.Join(timed(&copies, cp.Run), os.RemoveAll(copied)); err != nil {
@@ -125,7 +139,7 @@ func takeOver(ctx context.Context, s *side, name string) (*blockNode, error) {
 
 // startOnNewDisk starts the node with an empty disk, and declares its previous disk lost.
 func (n *blockNode) startOnNewDisk(ctx context.Context, o options) error {
-	disk, err := os.MkdirTemp(n.cluster.dir, "disk-")
+	disk, err := os.MkdirTemp(n.cluster.mountPoint(2), "disk-")
 	if err != nil {
 		return err
 	}

@@ -242,7 +242,11 @@ func writeFaults(o options, done []faultResult) error {
 
 // title returns the workload's name as tables show it.
 func (w workload) title() string {
-	return fmt.Sprintf("%s, %d clients", strings.NewReplacer("KiB", " KiB", "MiB", " MiB").Replace(w.name), w.clients)
+	return fmt.Sprintf("%s, %d clients", spaceUnits(w.name), w.clients)
+}
+
+func spaceUnits(name string) string {
+	return strings.NewReplacer("KiB", " KiB", "MiB", " MiB").Replace(name)
 }
 
 // rate formats throughput in the unit that suits the workload.

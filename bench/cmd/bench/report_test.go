@@ -33,7 +33,7 @@ func TestReport(t *testing.T) {
 		return load.Result{Ops: ops, Bytes: ops * 10 * mib, Elapsed: time.Second, P99: time.Second, CPU: time.Second, Peak: peak}
 	}
 	c := comparison{o: options{write: page, rounds: 3, turn: time.Second}, servers: servers()[:4]}
-	c.add(workloads(0)[0], map[string]load.Result{oneProcess: result(100, 1000), "Garage": result(150, 100), "MinIO, 4 drives": result(90, 2000)})
+	c.add(workloads(0)[0], map[string]load.Result{oneProcess: result(100, 1000), "Garage": result(150, 100), "MinIO": result(90, 2000)})
 	if err := c.write(); err != nil {
 		t.Fatal(err)
 	}

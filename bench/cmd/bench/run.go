@@ -36,6 +36,7 @@ type options struct {
 	// The flags of these names describe the settings of -report.
 	sections                              string
 	space, stock, listed, refill, objects int
+	share                                 float64
 }
 
 // runs reports whether a workload was asked for.

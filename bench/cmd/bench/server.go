@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"hangar.example/hangar.git/bench/internal/harddisk"
 	"hangar.example/hangar.git/bench/load"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/shared/wire/freeport"
@@ -39,6 +40,10 @@ type side struct {
 	name   string
 	client *load.Client
 	k2v    *load.Client
+	// gateways has a client for each gateway of a cluster.
+	gateways []*load.Client
+	// disks are the simulated hard disks below the first drives.
+	disks []*harddisk.Disk
 	// admin starts the repairs, which are repair types of LaunchRepairOperation.
 	admin   adminAPI
 	repairs []any
@@ -67,7 +72,21 @@ type program struct {
 	pid  int
 }
 
-func (s *side) dataDir() string { return filepath.Join(s.dir, "data") }
+func (s *side) dataDir() string { return s.drive(0) }
+
+// drive returns the data directory on the server's i-th drive.
+func (s *side) drive(i int) string { return filepath.Join(s.mountPoint(i), "data") }
+
+func (s *side) mountPoint(i int) string { return filepath.Join(s.dir, fmt.Sprint("drive-", i+1)) }
+
+// sync writes the dirty pages of all the server's file systems.
+func (s *side) sync() error {
+	err := syncFileSystem(s.dir)
+	for _, disk := range s.disks {
+		err = errors.Join(err, syncFileSystem(disk.Dir))
+	}
+	return err
+}
 
 // operator returns the command line of a Hangar server.
 func (s *side) operator(o options) operator {
@@ -170,6 +189,11 @@ func (s *side) stop() {
 		p.stop()
 		<-p.done
 	}
+	for _, disk := range s.disks {
+		if err := disk.Close(); err != nil {
+			fmt.Fprintln(os.Stderr, "bench:", err)
+		}
+	}
 	if s.dir != "" {
 		_ = os.RemoveAll(s.dir) // a leftover directory only wastes space
 	}
@@ -206,11 +230,26 @@ func addresses(ctx context.Context, n int) ([]string, error) {
 
 // startOne runs `hangar server` on a data directory.
 func (s *side) startOne(ctx context.Context, o options, dir string, settings ...string) error {
+	return s.startServer(ctx, o, settings, "--data", dir)
+}
+
+// startOnFourDisks runs `hangar server` with two replicas on four drives.
+func startOnFourDisks(ctx context.Context, s *side, o options) error {
+	drives := []string{s.drive(0), s.drive(1), s.drive(2), s.drive(3)}
+	for _, drive := range drives {
+		if err := os.MkdirAll(drive, 0o700); err != nil {
+			return err
+		}
+	}
+	return s.startServer(ctx, o, nil, "--disks", strings.Join(drives, ","))
+}
+
+func (s *side) startServer(ctx context.Context, o options, settings []string, flag, value string) error {
 	at, err := addresses(ctx, 3)
 	if err != nil {
 		return err
 	}
-	env := append(hangarEnv(), "HANGAR_S3_ADDR="+at[0], "HANGAR_K2V_ADDR="+at[1], "HANGAR_ADMIN_ADDR="+at[2])
+	env := append(hangarEnv(), "HANGAR_S3_ADDR="+at[0], "HANGAR_K2V_ADDR="+at[1], "HANGAR_ADMIN_ADDR="+at[2], "HANGAR_WEB_ADDR=")
 	env = slices.Concat(env, s.env, settings)
 	if o.ops != "" {
 		env = append(env, "HANGAR_OPS_ADDR="+o.ops, "HANGAR_PPROF=true")
@@ -218,7 +257,7 @@ func (s *side) startOne(ctx context.Context, o options, dir string, settings ...
 	s.client = load.NewClient(at[0], region, keyID, secret, bucket)
 	s.k2v = load.NewK2VClient(at[1], region, keyID, secret, bucket)
 	s.admin, s.repairs = adminAPI{at[2], adminToken}, hangarRepairs
-	if err := s.run(ctx, "hangar", env, filepath.Join(o.bin, "hangar"), "server", "--data", dir); err != nil {
+	if err := s.run(ctx, "hangar", env, filepath.Join(o.bin, "hangar"), "server", flag, value); err != nil {
 		return err
 	}
 	return s.await(ctx, func() error { return serves(ctx, "http://"+at[2]+"/health") })
@@ -231,12 +270,31 @@ func hangarEnv() []string {
 		"HANGAR_ADMIN_TOKEN="+adminToken)
 }
 
-// startCluster runs Hangar's services as separate processes: a NATS server, an admin process, a
-// gateway, and one metadata node and one block node per replica.
-func (s *side) startCluster(ctx context.Context, o options, dir string, copies int) error {
-	n := fmt.Sprint(copies)
+// linkNodes puts one metadata node and one block node of the cluster in dir on each simulated disk.
+func (s *side) linkNodes(dir string) error {
+	err := os.MkdirAll(dir, 0o700)
+	for i, disk := range s.disks {
+		for _, name := range []string{fmt.Sprint("meta-", i+1), fmt.Sprint("blocks-", i+1)} {
+			target := filepath.Join(disk.Dir, name)
+			err = errors.Join(err, os.Mkdir(target, 0o700), os.Symlink(target, filepath.Join(dir, name)))
+		}
+	}
+	return err
+}
+
+// start runs Hangar's services as separate processes, with a NATS server and an admin process.
+func (t topology) start(ctx context.Context, s *side, o options) error {
+	dir, n := filepath.Join(s.dir, "cluster"), fmt.Sprint(t.nodes)
+	description := filepath.Join(dir, "cluster.json") // written when the cluster is ready
+	previous, err := os.ReadFile(description)
+	if errors.Is(err, os.ErrNotExist) {
+		err = s.linkNodes(dir)
+	}
+	if err != nil {
+		return err
+	}
 	if err := s.run(ctx, "hangar-dev", hangarEnv(), filepath.Join(o.bin, "hangar"), "dev", "--data", dir,
-		"--meta", n, "--blocks", n, "--replication-factor", n, "--gateways", "1"); err != nil {
+		"--meta", n, "--blocks", n, "--replication-factor", fmt.Sprint(t.copies), "--gateways", fmt.Sprint(t.gateways)); err != nil {
 		return err
 	}
 	var cluster struct {
@@ -248,15 +306,19 @@ func (s *side) startCluster(ctx context.Context, o options, dir string, copies i
 		}
 	}
 	if err := s.await(ctx, func() error {
-		b, err := os.ReadFile(filepath.Join(dir, "cluster.json")) // written when the cluster is ready
-		if err != nil {
-			return err
+		b, err := os.ReadFile(description)
+		if err != nil || slices.Equal(b, previous) {
+			return errors.Join(errors.New("no new cluster.json"), err)
 		}
 		return json.Unmarshal(b, &cluster)
 	}); err != nil {
 		return err
 	}
-	s.client = load.NewClient(strings.TrimPrefix(cluster.S3[0], "http://"), region, keyID, secret, bucket)
+	s.gateways = nil
+	for _, url := range cluster.S3 {
+		s.gateways = append(s.gateways, load.NewClient(strings.TrimPrefix(url, "http://"), region, keyID, secret, bucket))
+	}
+	s.client = s.gateways[0]
 	s.admin, s.repairs = adminAPI{strings.TrimPrefix(cluster.Admin, "http://"), adminToken}, hangarRepairs
 	s.members = nil // do not measure `hangar dev` itself
 	for _, p := range cluster.Processes {

@@ -29,7 +29,7 @@ const (
 // runVisitors measures small anonymous GETs on an idle server, beside slow and paused downloads,
 // and beside slow uploads.
 func runVisitors(ctx context.Context, o options) error {
-	all, err := chosen(o, "^(Hangar|MinIO, 4 drives)$")
+	all, err := chosen(o, "^(Hangar|MinIO)$")
 	if err != nil {
 		return err
 	}

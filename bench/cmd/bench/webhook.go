@@ -13,7 +13,7 @@ import (
 // reportWebhook measures small PUTs with one webhook on Hangar and on MinIO. MinIO gets a queue
 // directory, so that both keep events while the webhook is down.
 func reportWebhook(ctx context.Context, o options) error {
-	all, err := chosen(o, "^(Hangar|MinIO, 4 drives)$")
+	all, err := chosen(o, "^(Hangar|MinIO)$")
 	if err != nil {
 		return err
 	}

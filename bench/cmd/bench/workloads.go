@@ -26,6 +26,7 @@ const (
 	mib = 1 << 20
 
 	multipartName = "MULTIPART 100MiB"
+	rangeName     = "GET a range of 8KiB"
 )
 
 // stock is a set of objects that workloads read.
@@ -46,6 +47,22 @@ func (s stock) fill(cl *load.Client) error { return fill(s.prefix, s.count, s.si
 
 func (s stock) get(cl *load.Client) load.Work { return getWork(s.prefix, s.count)(cl) }
 
+func (s stock) head(cl *load.Client) load.Work {
+	return func(c, i int) (int64, int64, error) {
+		_, err := cl.Do("HEAD", s.key(c, i), "", nil, false)
+		return 0, 0, err
+	}
+}
+
+// getRange reads 8 KiB at pseudorandom offsets, which are the same for every server.
+func (s stock) getRange(cl *load.Client) load.Work {
+	const size = 8 * kib
+	return func(c, i int) (int64, int64, error) {
+		offset := rand.New(rand.NewPCG(uint64(c), uint64(i))).IntN(s.size - size)
+		return size, 0, cl.GetRange(s.key(c, i), offset, size)
+	}
+}
+
 // key is the object that client c reads in its i-th request.
 func (s stock) key(c, i int) string { return fmt.Sprintf("%s/%08d", s.prefix, (c*7919+i*31)%s.count) }
 
@@ -62,6 +79,8 @@ func workloads(listed int) []workload {
 		{"GET 32KiB", 16, 1 << 30, stock32K.fill, stock32K.get, false},
 		{"PUT 4KiB", 16, 1 << 30, nil, putWork(4*kib, 16), false},
 		{"GET 4KiB", 16, 1 << 30, stock4K.fill, stock4K.get, false},
+		{"HEAD", 16, 1 << 30, stock4K.fill, stock4K.head, false},
+		{rangeName, 16, 1 << 30, stock10M.fill, stock10M.getRange, false},
 		{fmt.Sprint("LIST ", listed), 4, 1 << 30, fill("list", listed, 64), listWork("list", listed), false},
 		{multipartName, 1, 20, nil, multipartWork(100*mib, 8*mib, 4), false},
 	}
@@ -238,8 +257,7 @@ func mixed() workload {
 			case at < 9:
 				return readLarge(c, i)
 			case at < 15:
-				_, err := cl.Do("HEAD", stock4K.key(c, i), "", nil, false)
-				return 0, 0, err
+				return stock4K.head(cl)(c, i)
 			case at < 18:
 				body := b.next(c)
 				if at > 15 {
