@@ -27,11 +27,11 @@ var folders = []struct{ name, dir string }{
 	{"credentials", "."}, {"nats", "nats"}, {"admin", "admin"}, {"meta", "meta"}, {"blocks", "blocks"}, {"gateway", "gateway"},
 }
 
-// Update downloads the Secrets with the given name prefix into a temporary folder, runs the
+// Edit downloads the Secrets with the given name prefix into a temporary folder, runs the
 // callback on that folder, and uploads the Secrets that have changed. Each Secret changes
-// atomically, and an interrupted Update can be repeated. Update fails if another client
-// concurrently changes a Secret that Update needs to write.
-func Update(ctx context.Context, api *API, name string, change func(dir string) error) error {
+// atomically, and an interrupted Edit can be repeated. Edit fails if another client
+// concurrently changes a Secret that Edit needs to write.
+func Edit(ctx context.Context, api *API, name string, change func(dir string) error) error {
 	dir, err := os.MkdirTemp("", "secrets-")
 	if err != nil {
 		return err
@@ -60,13 +60,19 @@ func Update(ctx context.Context, api *API, name string, change func(dir string) 
 			return fmt.Errorf("secret %s-%s: %w", name, f.name, err)
 		}
 	}
-	return storeFirstKey(ctx, api, name, dir)
+	return nil
 }
 
-// storeFirstKey stores the first access key for applications. A pod that uses this Secret as its
-// environment can access the cluster.
-func storeFirstKey(ctx context.Context, api *API, name, dir string) error {
-	a, err := datadir.ReadAccess(dir)
+// Update is like Edit, and then stores the first access key in NAME-s3. A pod that uses this Secret
+// as its environment can access the cluster.
+func Update(ctx context.Context, api *API, name string, change func(dir string) error) error {
+	var a datadir.Access
+	err := Edit(ctx, api, name, func(dir string) (err error) {
+		if err = change(dir); err == nil {
+			a, err = datadir.ReadAccess(dir)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}

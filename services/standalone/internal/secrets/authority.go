@@ -19,8 +19,11 @@ import (
 )
 
 const (
-	authorityYears   = 20
-	certificateYears = 5
+	authorityYears = 20
+	// certificateYears is the lifetime of server certificates, and must not exceed maxLifetime.
+	certificateYears = 2
+	// maxLifetime is the longest lifetime that Apple's systems accept for a server certificate.
+	maxLifetime = 825 * 24 * time.Hour
 )
 
 // authority signs the certificates of a cluster.
@@ -67,8 +70,8 @@ func newAuthority(name string) (cert, key []byte, err error) {
 
 // issue makes a certificate for a process that is reached under hosts. Servers
 // of the broker also show it to each other as clients.
-func (a *authority) issue(name string, hosts []string, years int) (cert, key []byte, err error) {
-	c, err := template(name, years)
+func (a *authority) issue(name string, hosts []string) (cert, key []byte, err error) {
+	c, err := template(name, certificateYears)
 	if err != nil {
 		return nil, nil, err
 	}

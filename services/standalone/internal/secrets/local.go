@@ -21,13 +21,8 @@ const (
 	LocalServerFile = "server.pem"
 )
 
-const (
-	// localYears is the lifetime of the server certificate. Apple's systems accept at most 825 days
-	// for a server certificate.
-	localYears = 2
-	// localRenewal is how long before its expiry a certificate is replaced.
-	localRenewal = 60 * 24 * time.Hour
-)
+// localRenewal is how long before its expiry a certificate is replaced.
+const localRenewal = 60 * 24 * time.Hour
 
 // Fingerprints are the SHA-256 fingerprints of a local CA and of the server's certificate.
 type Fingerprints struct{ CA, Server string }
@@ -50,7 +45,7 @@ func MakeLocal(dir string, names []string, now time.Time) (Fingerprints, error) 
 	if err != nil || pair.Leaf.CheckSignatureFrom(m.ca.cert) != nil || pair.Leaf.NotAfter.Sub(now) < localRenewal || !covers(pair.Leaf, names) {
 		names = append(names, machineNames()...)
 		slices.Sort(names)
-		cert, key, err := m.ca.issue("Hangar server", slices.Compact(names), localYears)
+		cert, key, err := m.ca.issue("Hangar server", slices.Compact(names))
 		if err != nil {
 			return Fingerprints{}, err
 		}

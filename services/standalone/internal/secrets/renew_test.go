@@ -7,9 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/crypto/bcrypt"
 
+	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 
@@ -111,4 +114,71 @@ func TestAnEarlierPasswordHoldsForAWhile(t *testing.T) {
 	if len(earlier) != 1 || len(earlier["meta"]) != 2 || bcrypt.CompareHashAndPassword([]byte(earlier["meta"][0].Hash), []byte(meta)) != nil {
 		t.Errorf("lent are %v", earlier)
 	}
+}
+
+// TestUnattendedRenewal calls Renew every 100 days for six years.
+func TestUnattendedRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		dir, owner := t.TempDir(), os.Getuid()
+		if owner == 0 {
+			owner = 65532
+		}
+		must(t, Make(Options{Dir: dir, Owner: owner, Hosts: []string{"s3.example.org s3.example.com", ""}}))
+		renewals := 0
+		for range 22 {
+			bundle := filepath.Join(dir, "balancer", "tls.pem")
+			balancer, err := tls.LoadX509KeyPair(bundle, bundle)
+			must(t, err)
+			must(t, balancer.Leaf.VerifyHostname("s3.example.com"))
+			for _, pair := range []*tls.Certificate{&balancer, leaf(t, dir, "nats"), leaf(t, dir, "gateway"), leaf(t, dir, "admin")} {
+				if c := pair.Leaf; c.NotAfter.Sub(c.NotBefore) > 825*day || time.Until(c.NotAfter) < 365*day {
+					t.Fatalf("on %v, %s is valid from %v to %v", time.Now(), c.Subject, c.NotBefore, c.NotAfter)
+				}
+			}
+			time.Sleep(100 * day)
+			renewed, err := Renew(dir)
+			must(t, err)
+			renewals += len(renewed)
+		}
+		if renewals != 5*4 {
+			t.Errorf("%d renewals, want four certificates every 400 days", renewals)
+		}
+		info, err := os.Stat(filepath.Join(dir, "gateway", "tls.key"))
+		must(t, err)
+		if uid, _, ok := osfile.Owner(info); ok && uid != owner {
+			t.Errorf("the renewed key belongs to user %d, want %d", uid, owner)
+		}
+	})
+}
+
+func TestRenewReplacesCertificatesThatClientsRefuse(t *testing.T) {
+	for name, years := range map[string]struct{ from, to int }{"five years of release 1.0": {0, 5}, "issued by a wrong clock": {3, 5}} {
+		m := &maker{Options: Options{Dir: t.TempDir(), Owner: -1}}
+		must(t, Make(m.Options))
+		must(t, m.authority(""))
+		c, err := template("gateway", years.to)
+		must(t, err)
+		c.DNSNames, c.NotBefore = []string{"gateway"}, c.NotBefore.AddDate(years.from, 0, 0)
+		cert, key, err := sign(c, m.ca.cert, m.ca.key)
+		must(t, err)
+		must(t, m.write("gateway/tls.crt", cert))
+		must(t, m.write("gateway/tls.key", key))
+		if renewed, err := Renew(m.Dir); err != nil || !slices.Equal(renewed, []string{"gateway"}) {
+			t.Errorf("%s: renewed %v, %v", name, renewed, err)
+		}
+	}
+}
+
+func TestRenewNeedsAValidCA(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := Renew(dir); err == nil {
+		t.Error("Renew created a CA")
+	}
+	must(t, Make(Options{Dir: dir, Owner: -1}))
+	synctest.Test(t, func(t *testing.T) { // the clock shows the year 2000
+		if renewed, err := Renew(dir); err == nil || len(renewed) > 0 {
+			t.Errorf("with a wrong clock: renewed %v, %v", renewed, err)
+		}
+	})
 }

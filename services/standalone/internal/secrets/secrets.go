@@ -31,6 +31,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
+	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
 // Options say what to make.
@@ -44,6 +45,8 @@ type Options struct {
 	// S3Endpoint, K2VEndpoint and AdminEndpoint are the URLs at which the cluster
 	// is reached; empty ones stay as they are, at first those of this machine.
 	S3Endpoint, K2VEndpoint, AdminEndpoint string
+	// Region is recorded in credentials.json, unless it is empty.
+	Region string
 	// NewPasswords are services whose password for NATS is changed. The one before
 	// holds for a day more.
 	NewPasswords []string
@@ -59,7 +62,7 @@ var local = []string{"localhost", "127.0.0.1", "::1"}
 
 // Make makes what is missing. The broker's users are made anew each time:
 // their passwords stay, but what they may do follows the program. So are certificates
-// in the last year of their five, or if they lack a name.
+// in their last year, or if they lack a name.
 func Make(o Options) error {
 	for _, s := range o.NewPasswords {
 		if !slices.ContainsFunc(broker.Users(), func(u broker.User) bool { return u.Service == s }) {
@@ -73,7 +76,7 @@ func Make(o Options) error {
 	if err := m.authority("Hangar cluster authority"); err != nil {
 		return err
 	}
-	public := slices.Concat(o.Hosts, local)
+	public := slices.Concat(strings.Fields(strings.Join(o.Hosts, " ")), local)
 	for _, p := range []struct {
 		folder string
 		hosts  []string // none: it needs no certificate
@@ -94,7 +97,25 @@ func Make(o Options) error {
 	if _, err := m.once("nats/cluster.secret", catalog.NewSecret); err != nil {
 		return err
 	}
-	return m.access()
+	if err := m.access(); err != nil {
+		return err
+	}
+	return m.ownOperatorFiles()
+}
+
+// ownOperatorFiles lets the owner of m.Dir read the files that root, such as in a container, has
+// created there.
+func (m *maker) ownOperatorFiles() error {
+	info, err := os.Stat(m.Dir)
+	if err != nil {
+		return err
+	}
+	if uid, gid, _ := osfile.Owner(info); os.Geteuid() == 0 && uid != 0 {
+		for _, name := range []string{"ca.crt", "ca.key", datadir.AccessFile} {
+			err = errors.Join(err, os.Lchown(filepath.Join(m.Dir, name), uid, gid))
+		}
+	}
+	return err
 }
 
 type maker struct {
@@ -114,8 +135,8 @@ func (m *maker) folder(name string, hosts []string) error {
 	if err := m.write(filepath.Join(name, "ca.crt"), m.ca.pem); err != nil || hosts == nil {
 		return err
 	}
-	names, before, err := m.checkRenewal(dir, hosts)
-	if err != nil || before != nil && names == nil {
+	names, exists, err := m.checkRenewal(dir, hosts)
+	if err != nil || exists && names == nil {
 		return err
 	}
 	for _, h := range names {
@@ -123,12 +144,17 @@ func (m *maker) folder(name string, hosts []string) error {
 			hosts = append(hosts, h)
 		}
 	}
-	cert, key, err := m.ca.issue(name, hosts, certificateYears)
+	return m.writeCertificate(name, hosts)
+}
+
+// writeCertificate issues the certificate of a process.
+func (m *maker) writeCertificate(name string, hosts []string) error {
+	cert, key, err := m.ca.issue(name, hosts)
 	if err != nil {
 		return err
 	}
 	if name == "balancer" { // HAProxy wants both in one file, where an operator may have put another certificate
-		if has, err := os.ReadFile(filepath.Join(dir, "tls.pem")); err != nil || bytes.Equal(has, before) {
+		if has, err := os.ReadFile(filepath.Join(m.Dir, name, "tls.pem")); err != nil || m.issued(has) != nil {
 			if err := m.write("balancer/tls.pem", append(bytes.Clone(cert), key...)); err != nil {
 				return err
 			}
@@ -209,6 +235,7 @@ func (m *maker) access() error {
 		return err
 	}
 	a.AdminToken = token // a run that was cut short may have made it anew
+	a.Region = cmp.Or(m.Region, a.Region)
 	a.S3Endpoint = cmp.Or(m.S3Endpoint, a.S3Endpoint, "https://127.0.0.1:3900")
 	a.K2VEndpoint = cmp.Or(m.K2VEndpoint, a.K2VEndpoint, "https://127.0.0.1:3904")
 	a.AdminEndpoint = cmp.Or(m.AdminEndpoint, a.AdminEndpoint, "https://127.0.0.1:3903")

@@ -98,7 +98,7 @@ func TestCertificatesNameTheirHosts(t *testing.T) {
 		}
 	}
 	pem, err := tls.LoadX509KeyPair(filepath.Join(o.Dir, "balancer/tls.pem"), filepath.Join(o.Dir, "balancer/tls.pem"))
-	if err != nil || pem.Leaf.NotAfter.Before(time.Now().AddDate(4, 0, 0)) {
+	if err != nil || pem.Leaf.NotAfter.Before(time.Now().AddDate(2, 0, -1)) {
 		t.Errorf("the balancer's: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -22,11 +23,11 @@ func initCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "init", GroupID: "cluster", Short: "Prepare a cluster of separate processes",
 		Long: `A cluster of separate processes, in containers or on several machines, needs
-certificates and passwords before it starts, and a layout once it runs. Both
+certificates and passwords before it starts, and a layout once it runs. The
 commands can be repeated: they keep existing secrets and an existing layout.`,
 		Example: "  hangar init secrets --data ./secrets --host s3.example.org\n  hangar init cluster --data ./secrets --meta 3 --blocks 3",
 	}
-	cmd.AddCommand(initSecretsCommand(c), initClusterCommand(c))
+	cmd.AddCommand(initSecretsCommand(c), initClusterCommand(c), initRenewCommand(c))
 	return cmd
 }
 
@@ -40,8 +41,9 @@ func initSecretsCommand(c *command.CLI) *cobra.Command {
 password and its certificate, and in DIR/nats the users and their permissions as a
 NATS server configuration. Files have mode 0600. Existing files are kept, with two
 exceptions: the permissions are updated for this version, and a certificate is
-reissued, keeping its names, if it lacks a name or is in the last of its five years.
-Running processes reload new certificates and passwords.
+reissued, keeping its names, if it lacks a name or is in the last of its two years.
+Running processes reload new certificates and passwords. For unattended renewal,
+see hangar init renew.
 
 In a Kubernetes pod, --kubernetes NAME stores them in Secrets instead, one for each
 directory: NAME-nats and so on.`,
@@ -70,6 +72,7 @@ directory: NAME-nats and so on.`,
 	cmd.Flags().StringVar(&o.S3Endpoint, "s3", "", "URL of the S3 endpoint to show to users (default: unchanged, initially https://127.0.0.1:3900)")
 	cmd.Flags().StringVar(&o.K2VEndpoint, "k2v", "", "URL of the K2V API, for the command line (default: unchanged, initially https://127.0.0.1:3904)")
 	cmd.Flags().StringVar(&o.AdminEndpoint, "admin", "", "URL of the Admin API, for the command line (default: unchanged, initially https://127.0.0.1:3903)")
+	cmd.Flags().StringVar(&o.Region, "region", "", "region of the cluster, for clients (default: unchanged, initially hangar)")
 	cmd.Flags().BoolVar(&o.Renew, "renew", false, "reissue all certificates now")
 	cmd.Flags().StringSliceVar(&o.NewPasswords, "new-password", nil, "rotate the NATS password of gateway, meta, blocks or admin; the old password stays valid for a day")
 	c.CompleteFlag(cmd, "new-password", command.Words("gateway", "meta", "blocks", "admin"))
@@ -79,7 +82,7 @@ directory: NAME-nats and so on.`,
 
 func initClusterCommand(c *command.CLI) *cobra.Command {
 	var meta, blocks int
-	var bucket string
+	var bucket, s3 string
 	var ofDisks, quiet bool
 	var wait time.Duration
 	cmd := &cobra.Command{
@@ -107,7 +110,7 @@ print how to connect. An existing layout is not changed.`,
 			if err != nil {
 				return err
 			}
-			if err := birth.Poll(ctx, func() error { return serves(ctx, api.HTTP, a.S3Endpoint) }); err != nil {
+			if err := birth.Poll(ctx, func() error { return serves(ctx, api.HTTP, cmp.Or(s3, a.S3Endpoint)) }); err != nil {
 				return fmt.Errorf("the S3 endpoint: %w", err)
 			}
 			if quiet {
@@ -132,6 +135,7 @@ print how to connect. An existing layout is not changed.`,
 	cmd.Flags().BoolVar(&ofDisks, "disks", false, "give each node the capacity of its disk (default: equal capacities; only their ratio matters)")
 	cmd.Flags().BoolVar(&quiet, "quiet", false, "print only errors; the normal output contains the secret key")
 	cmd.Flags().StringVar(&bucket, "bucket", "", "bucket to create on the first run")
+	cmd.Flags().StringVar(&s3, "s3", "", "URL at which this command checks the S3 endpoint (default: from credentials.json)")
 	wait = 2 * time.Minute
 	cmd.Flags().Var(terminal.Span{To: &wait}, "wait", "timeout")
 	return cmd
