@@ -24,14 +24,21 @@ type Group struct {
 	err     error          // guarded by mu
 	stops   []func() error // guarded by mu
 	stopped bool           // guarded by mu
+	abort   func()         // guarded by mu: cancels ctx; nil once setup has returned
 }
 
 // Run calls setup, which starts parts, then waits until ctx ends or a part
 // fails, and stops all parts in the reverse order of their start. It returns
 // the first error: of setup, of a part, of stopping. An end of ctx is not one.
 func Run(ctx context.Context, setup func(g *Group) error) error {
-	g := &Group{ctx: ctx, failed: make(chan struct{})}
-	if err := setup(g); err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	g := &Group{ctx: ctx, failed: make(chan struct{}), abort: cancel}
+	err := setup(g)
+	g.mu.Lock()
+	g.abort = nil
+	g.mu.Unlock()
+	if err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) {
 		g.fail(err)
 	}
 	select {
@@ -50,7 +57,8 @@ func Run(ctx context.Context, setup func(g *Group) error) error {
 	return g.err
 }
 
-// Context is Run's. It does not end when a part fails: each part ends in turn.
+// Context returns the context for setup. It is cancelled if a part fails during setup, which might
+// otherwise wait for that part forever. After setup, a failure stops each part in turn instead.
 func (g *Group) Context() context.Context { return g.ctx }
 
 // Go runs a part on a goroutine of its own. Its ctx ends, and it is awaited,
@@ -102,6 +110,9 @@ func (g *Group) fail(err error) {
 	if g.err == nil {
 		g.err = err
 		close(g.failed)
+		if g.abort != nil {
+			g.abort()
+		}
 	}
 }
 

@@ -187,3 +187,15 @@ type refused struct{}
 
 func (refused) Error() string { return "refused" }
 func (refused) ExitCode() int { return 4 }
+
+func TestFailedPartInterruptsSetup(t *testing.T) {
+	refusal := errors.New("this version is too old")
+	err := Run(t.Context(), func(g *Group) error {
+		g.Go("feature level", func(context.Context) error { return refusal })
+		<-g.Context().Done()
+		return errors.New("interrupted")
+	})
+	if !errors.Is(err, refusal) {
+		t.Errorf("got %v, want the error of the part", err)
+	}
+}

@@ -21,11 +21,14 @@ func Serve(g *lifecycle.Group, name string, run func(context.Context) error, rea
 	case <-ready:
 		return nil
 	case <-stopped:
-		if err == nil {
-			return context.Canceled
-		}
-		return fmt.Errorf("%s: %w", name, err)
 	case <-g.Context().Done():
-		return context.Canceled
 	}
+	select {
+	case <-stopped: // its failure also cancels the context, and callers need the cause
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	default:
+	}
+	return context.Canceled
 }

@@ -28,6 +28,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -207,4 +208,25 @@ func (m *Member) MarkServing() { close(m.serving) }
 
 // Maintain starts a background task in g that moves the control state between machines when
 // necessary.
-func (m *Member) Maintain(g *lifecycle.Group) { m.host.Maintain(g, m.local.Mirror, m.local.Admin) }
+func (m *Member) Maintain(g *lifecycle.Group) {
+	m.host.Maintain(g, m.local.Mirror, m.local.Admin)
+	g.Go("machine list format", m.markUpgraded)
+}
+
+// markUpgraded makes release 1.0 refuse the data directory once the cluster has outgrown it.
+func (m *Member) markUpgraded(ctx context.Context) error {
+	for ctx.Err() == nil {
+		updated, changed := m.local.Mirror.Updated(), m.net.Changed()
+		if m.local.Mirror.View().Cluster.Level > feature.MinIO {
+			if err := m.net.MarkUpgraded(); err != nil { // a full disk must not stop the server
+				m.o.Telemetry.Logger.WarnContext(ctx, "cannot update the format of the machine list", "error", err)
+			}
+		}
+		select {
+		case <-updated:
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}

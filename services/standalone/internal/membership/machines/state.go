@@ -111,6 +111,18 @@ type state struct {
 // machine for the directory of a full `hangar server`.
 const stateVersion, joinServerVersion = 1, 2
 
+// upgradedVersion replaces stateVersion once release 1.0 is too old for the cluster. That release
+// refuses an unknown format version, but hangs on an unknown feature level.
+const upgradedVersion = 3
+
+// MarkUpgraded sets the format version of File to upgradedVersion.
+func (n *Network) MarkUpgraded() error {
+	if s := n.snapshot(); s == nil || s.Version != stateVersion {
+		return nil
+	}
+	return n.update(func(s *state) error { s.Version = upgradedVersion; return nil })
+}
+
 // readState reads File in a data directory. It returns nil if the file does not exist.
 func readState(dir string) (*state, error) {
 	path := filepath.Join(dir, File)
@@ -125,7 +137,7 @@ func readState(dir string) (*state, error) {
 	if err := json.Unmarshal(b, &s); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if s.Version != stateVersion && s.Version != joinServerVersion {
+	if s.Version < stateVersion || s.Version > upgradedVersion {
 		return nil, fmt.Errorf("%s is of a newer version of Hangar", path)
 	}
 	return &s, nil
