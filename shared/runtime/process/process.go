@@ -293,6 +293,12 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 		p.appeared = nil
 	}
 	g.Go("feature level", func(ctx context.Context) error { return FollowLevel(ctx, p.Mirror) })
+	switch rings := (Rings{p.Mirror}); id.Node.Service {
+	case "meta":
+		p.Telemetry.Health.RegisterStrict("replica", p.replicaCheck(rings.Ring))
+	case "blocks":
+		p.Telemetry.Health.RegisterStrict("replica", p.replicaCheck(rings.Blocks))
+	}
 	p.Telemetry.Health.Register("ready", func(context.Context) error { return nil })
 	if p.ready != nil {
 		p.ready(id.Node, p.Telemetry.Health)

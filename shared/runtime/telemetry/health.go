@@ -24,12 +24,13 @@ type Check func(ctx context.Context) error
 type Health struct {
 	mu     sync.Mutex
 	checks map[string]Check           // guarded by mu
+	strict map[string]Check           // guarded by mu
 	warn   map[string]func() []string // guarded by mu
 }
 
 // NewHealth returns a set that is healthy because it checks nothing.
 func NewHealth() *Health {
-	return &Health{checks: make(map[string]Check), warn: make(map[string]func() []string)}
+	return &Health{checks: make(map[string]Check), strict: make(map[string]Check), warn: make(map[string]func() []string)}
 }
 
 // Register adds a check under a name, or replaces the one it had.
@@ -37,6 +38,14 @@ func (h *Health) Register(name string, c Check) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.checks[name] = c
+}
+
+// RegisterStrict adds a check that only /health?strict runs. Such a check fails if the process
+// works, but an orchestrator must not count it as an available replica.
+func (h *Health) RegisterStrict(name string, c Check) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.strict[name] = c
 }
 
 // Warn registers what is wrong although requests succeed, under a name: it makes
@@ -100,9 +109,14 @@ func (h *Health) WarningsWithSources() (all, sources []string) {
 }
 
 // Check runs all checks at once.
-func (h *Health) Check(ctx context.Context) Report {
+func (h *Health) Check(ctx context.Context) Report { return h.check(ctx, false) }
+
+func (h *Health) check(ctx context.Context, strict bool) Report {
 	h.mu.Lock()
 	checks, warn := maps.Clone(h.checks), maps.Clone(h.warn)
+	if strict {
+		maps.Copy(checks, h.strict)
+	}
 	h.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

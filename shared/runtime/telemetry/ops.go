@@ -34,7 +34,7 @@ func (i *Instance) Handler() http.Handler {
 }
 
 func (i *Instance) health(w http.ResponseWriter, r *http.Request) {
-	report := i.Health.Check(r.Context())
+	report := i.Health.check(r.Context(), r.URL.Query().Has("strict"))
 	for name, warnings := range report.Warnings {
 		report.Warnings[name] = PublicWarnings(warnings)
 	}
