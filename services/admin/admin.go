@@ -35,6 +35,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -57,6 +58,8 @@ type Config struct {
 	PublicS3        string `env:"HANGAR_CONSOLE_S3_URL" desc:"URL of S3 in the share links and client configurations of the console, such as https://s3.example.org; empty: the host of the console, on a gateway's port"`
 	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Programs that take events or the audit log, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject (also kafka, amqp, mqtt and redis); separated by semicolons or lines. A token or a password may follow the address after a space"`
 	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that keep a copy of buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
+
+	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 17 for release 1.0. 0 sets no limit"`
 
 	ACME acmecert.Config
 
@@ -81,6 +84,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_ADMIN_TOKEN (or HANGAR_ADMIN_TOKEN_FILE) must be set")
 	case len(c.Token) < minTokenBytes:
 		return fmt.Errorf("HANGAR_ADMIN_TOKEN must have at least %d characters", minTokenBytes)
+	case c.MaxLevel < 0:
+		return errors.New("HANGAR_MAX_FEATURE_LEVEL must be a feature level, or 0 for no limit")
 	case c.ControlReplicas < 0 || c.ControlReplicas > 5 || c.ControlReplicas != 0 && c.ControlReplicas%2 == 0:
 		return errors.New("HANGAR_CONTROL_REPLICAS must be 0, 1, 3 or 5")
 	}
@@ -211,7 +216,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	if deps.Now == nil {
 		deps.Now = time.Now
 	}
-	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock}
+	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, MaxLevel: cfg.MaxLevel}
 	s.ops = controlplane.New(cluster, controlplane.Options{
 		Notify: s.notify, Driver: s.drive, Rows: deps.Rows, SurvivingRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
 		Connected: deps.Conn.NATS().IsConnected,

@@ -59,6 +59,39 @@ func TestFeatureLevel(t *testing.T) {
 	outdated(fmt.Sprint(int(feature.Newest)))
 }
 
+// TestFeatureLevelIsHeld checks that the limit of one process holds the whole cluster back.
+func TestFeatureLevelIsHeld(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.boot()
+	s.setBack()
+	held := process.Describe("admin", "v1", "a", object.NewNodeID())
+	held.MaxLevel = feature.MinIO
+	leave := s.register(held)
+	for _, r := range s.mirrors[0].View().Layout.Roles {
+		s.announce(r.Service, r.Node, feature.Newest)
+	}
+	awaitRise := func(from, want feature.Level) {
+		t.Helper()
+		ctx, mirror := s.ctx(), s.mirrors[0]
+		for next := mirror.Updated(); mirror.View().Cluster.Level == from && ctx.Err() == nil; next = mirror.Updated() {
+			select {
+			case <-next:
+			case <-ctx.Done():
+			}
+		}
+		if got := mirror.View().Cluster.Level; got != want {
+			t.Fatalf("the feature level is %d, want %d", got, want)
+		}
+	}
+	awaitRise(feature.Released, feature.MinIO)
+	if got := s.want(200, "GET", "/v2/GetClusterStatus", nil).json["maxFeatureLevel"]; got != float64(feature.MinIO) {
+		t.Errorf("the status shows the limit %v", got)
+	}
+	leave()
+	awaitRise(feature.MinIO, feature.Newest)
+}
+
 // setBack resets the cluster to the first feature level.
 func (s *site) setBack() {
 	s.t.Helper()
@@ -90,9 +123,14 @@ func (s *site) setBack() {
 // announce registers a process with a feature level.
 func (s *site) announce(service string, id object.NodeID, l feature.Level) (leave func()) {
 	s.t.Helper()
-	conn, _ := s.connect(id)
 	n := process.Describe(service, "v1", "a", id)
 	n.Level = l
+	return s.register(n)
+}
+
+func (s *site) register(n nodeapi.Node) (leave func()) {
+	s.t.Helper()
+	conn, _ := s.connect(n.ID)
 	stop, err := nodeapi.Register(conn.NATS(), n, nil)
 	if err != nil {
 		s.t.Fatal(err)

@@ -90,6 +90,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		}
 	}
 	id := process.Identity{Node: process.Describe("admin", version, c.Process.Zone, object.NewNodeID()), DataDir: c.DataDir}
+	id.Node.MaxLevel = c.Admin.MaxLevel
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		p, err := process.Start(g, c.Process, id)
 		if err != nil {

@@ -320,5 +320,7 @@ func (s *server) register(conn *rpc.Conn, id process.Identity) error {
 }
 
 func identity(service string, c Config, conn *rpc.Conn, dir string) process.Identity {
-	return process.Identity{Node: process.Describe(service, c.Version, c.Zone, conn.Node()), DataDir: dir}
+	n := process.Describe(service, c.Version, c.Zone, conn.Node())
+	n.MaxLevel = c.Admin.MaxLevel
+	return process.Identity{Node: n, DataDir: dir}
 }

@@ -31,9 +31,10 @@ type ClusterStatus struct {
 	// Warnings extends Garage's API with the messages of Problems.
 	Warnings []string  `json:"warnings"`
 	Problems []Problem `json:"problems" jsonschema:"the current problems, most severe first"`
-	// FeatureLevel and Outdated extend Garage's API.
-	FeatureLevel feature.Level `json:"featureLevel" jsonschema:"what every process of the cluster knows; features that need more are refused"`
-	Outdated     []string      `json:"outdated" jsonschema:"the processes that are to be upgraded before the feature level rises"`
+	// FeatureLevel, Outdated and MaxFeatureLevel extend Garage's API.
+	FeatureLevel    feature.Level `json:"featureLevel" jsonschema:"what every process of the cluster knows; features that need more are refused"`
+	Outdated        []string      `json:"outdated" jsonschema:"the processes that are to be upgraded before the feature level rises"`
+	MaxFeatureLevel feature.Level `json:"maxFeatureLevel,omitempty" jsonschema:"the limit of HANGAR_MAX_FEATURE_LEVEL, if it is below the newest level"`
 	// SealKeys extends Garage's API.
 	SealKeys []string `json:"sealKeys" jsonschema:"the keys that gateways have encrypted objects with, by their names: without them those cannot be read"`
 	// ZoneLimits extends Garage's API.

@@ -48,6 +48,8 @@ type Node struct {
 	Level    feature.Level `json:"level,omitempty"`
 	Hostname string        `json:"hostname"`
 	Started  time.Time     `json:"started"`
+	// MaxLevel is the HANGAR_MAX_FEATURE_LEVEL of the process; 0 means no limit.
+	MaxLevel feature.Level `json:"maxLevel,omitempty"`
 	// PID is the process on that host, and Dir where it keeps its data; empty for one
 	// that keeps none.
 	PID int    `json:"pid,omitempty"`

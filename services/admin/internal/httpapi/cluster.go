@@ -55,6 +55,9 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	if v.Cluster.Level < feature.Newest {
 		status.Outdated = wire.NonNil(c.s.ops.Laggards(v.Cluster.Level + 1))
 	}
+	if limit := c.s.ops.LevelLimit(); limit < feature.Newest {
+		status.MaxFeatureLevel = limit
+	}
 	return status, nil
 }
 

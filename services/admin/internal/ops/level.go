@@ -1,11 +1,13 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -39,16 +41,29 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 	return names
 }
 
+// LevelLimit returns the highest feature level that HANGAR_MAX_FEATURE_LEVEL allows. A rise cannot
+// be undone, so the lowest setting of any running process or storage node of the layout counts.
+func (o *Cluster) LevelLimit() feature.Level {
+	limit := min(feature.Newest, cmp.Or(o.MaxLevel, feature.Newest))
+	layout := o.View().Layout
+	for _, n := range o.Fleet.Nodes() {
+		if n.MaxLevel > 0 && (n.Up || layout != nil && slices.ContainsFunc(layout.Roles, func(r catalog.Role) bool { return r.Node == n.ID })) {
+			limit = min(limit, n.MaxLevel)
+		}
+	}
+	return limit
+}
+
 // RaiseLevel refreshes the list of processes, and raises the cluster's feature level to the highest
-// level that all processes support.
+// level that all processes support and allow.
 func (o *Cluster) RaiseLevel(ctx context.Context) error {
-	if o.View().Cluster.Level >= feature.Newest {
+	if o.View().Cluster.Level >= o.LevelLimit() {
 		return nil
 	}
 	if err := o.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return err
 	}
-	l := feature.Newest
+	l := o.LevelLimit()
 	for l > o.View().Cluster.Level && len(o.Laggards(l)) > 0 {
 		l--
 	}
@@ -96,6 +111,9 @@ func (o *Cluster) Require(ctx context.Context, l feature.Level, what string) err
 	}
 	if err := o.RaiseLevel(ctx); err != nil {
 		return err
+	}
+	if level := o.View().Cluster.Level; max(level, o.LevelLimit()) < l {
+		return fault.New(fault.NotImplemented, "%s needs feature level %d, and HANGAR_MAX_FEATURE_LEVEL holds the cluster at %d. Unset it once you no longer need to roll back.", what, l, level)
 	}
 	old := o.Laggards(l)
 	if o.View().Cluster.Level >= l || len(old) == 0 {

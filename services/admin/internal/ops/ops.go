@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/forward"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -83,6 +84,8 @@ type Cluster struct {
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
 	Clock *clockguard.Guard
 	Log   *slog.Logger
+	// MaxLevel is this process's limit for the feature level; 0 means none.
+	MaxLevel feature.Level
 	// RecomputePolicies runs when the feature level begins to allow attached policies.
 	RecomputePolicies func(context.Context) error
 

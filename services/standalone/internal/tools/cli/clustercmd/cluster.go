@@ -138,6 +138,11 @@ func printFailing(p *terminal.Page, s adminv2.ClusterStatus) {
 
 // printNotes prints outdated processes, limits, the running layout change and warnings.
 func printNotes(p *terminal.Page, s adminv2.ClusterStatus) {
+	if limit := s.MaxFeatureLevel; limit != 0 && limit < s.FeatureLevel {
+		p.Line(terminal.Warn(fmt.Sprintf("The feature level is already %d, and HANGAR_MAX_FEATURE_LEVEL=%d cannot lower it", s.FeatureLevel, limit)))
+	} else if limit != 0 {
+		p.Line("HANGAR_MAX_FEATURE_LEVEL holds the feature level at ", int(limit), ": unset it once you no longer need to roll back")
+	}
 	for _, n := range s.Outdated {
 		p.Line(terminal.Warn("To be upgraded before the feature level rises: " + n))
 	}
