@@ -95,6 +95,7 @@ type Service struct {
 	opened sync.RWMutex // held while the state of the store is looked at
 	store  *store.Store // guarded by opened; nil before it is open and when it closes
 	disks  disks
+	repair atomic.Pointer[repair] // nil before the store is open
 }
 
 // New makes a service. It starts nothing, but claims a new data directory. Invalid:
@@ -168,6 +169,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err := s.serveOperator(g, &operator{Set: set, service: s, gate: requests, store: st, repair: r}); err != nil {
 			return err
 		}
+		s.repair.Store(r)
 		r.start(g, s.ready)
 		s.deps.Telemetry.Health.Register(service, func(context.Context) error { return s.check() })
 		s.deps.Telemetry.Health.Warn(service, s.warnings)
@@ -204,7 +206,8 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 	}
 	idx.Store, err = badgerkv.Open(filepath.Join(s.cfg.Dir, indexDir), badgerkv.Options{
 		MemTableBytes: process.Staggered(s.node, s.cfg.MemTableMiB<<20),
-		CacheBytes:    s.cfg.CacheMiB << 20,
+		CacheBytes:    s.cfg.CacheMiB << 20 / int64(min(max(s.cfg.Disks, 1), 16)),
+		Isolated:      s.cfg.Disks > 0,
 		ReserveBytes:  s.cfg.indexReserve(),
 		Log:           s.log,
 	})

@@ -15,6 +15,9 @@ import (
 type Config struct {
 	// Dir is the data directory. Whoever makes the Config sets it.
 	Dir string
+	// Disks is the number of disks of a server with --disks, and 0 otherwise. Their nodes share the
+	// cache size, and must survive each other's disk failures.
+	Disks int
 
 	DataDirs string `env:"HANGAR_BLOCKS_DATA_DIRS" desc:"Directories for blocks, a disk each, with capacities: /mnt/a=2TB,/mnt/b,/mnt/old=ro (drained), /mnt/dead=lost (its disk is gone); main=500GB is the node's own directory, which keeps the index and takes no blocks unless it is listed. Empty: the node's own directory alone"`
 

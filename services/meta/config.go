@@ -11,6 +11,9 @@ import (
 type Config struct {
 	// Dir is the data directory. Whoever makes the Config sets it.
 	Dir string
+	// Disks is the number of disks of a server with --disks, and 0 otherwise. Their nodes share the
+	// cache size, and must survive each other's disk failures.
+	Disks int
 
 	Sync        bool          `env:"HANGAR_META_SYNC" envDefault:"true" desc:"Sync every write of metadata to the disk before it is acknowledged. false is faster, but loses the last writes if the power fails"`
 	MemTableMiB int64         `env:"HANGAR_META_MEMTABLE_MIB" envDefault:"8" desc:"Size of a database table in memory, of which there are up to three. With larger ones, data is rewritten on the disk less often"`

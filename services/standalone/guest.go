@@ -57,7 +57,7 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 			return err
 		}
 	}
-	welcome, err := s.member.ProposeRoles(g.Context())
+	welcome, err := s.member.ProposeRoles(g.Context(), c.Blocks.Capacity)
 	if err != nil {
 		return err
 	}

@@ -46,13 +46,16 @@ type Options struct {
 	// Lane, when set, connects this Conn with the others of the process that
 	// have the same Lane, past the broker.
 	Lane *Lane
+	// Detached keeps callers on the Lane from waiting for this node's handlers, which may hang in a
+	// system call on one of the process's disks. It costs a copy of each request.
+	Detached bool
 
 	// Workers is how many requests are handled at once; 256 by default.
 	Workers int
 	// Queue is how many more may wait for a worker; 1024 by default.
 	Queue int
 	// QueueBytes bounds the memory of requests received and not yet answered;
-	// 256 MiB by default.
+	// 256 MiB by default, and 40 MiB if Detached.
 	QueueBytes int64
 	// Timeout is the deadline of requests whose ctx has none; 10 s by default.
 	Timeout time.Duration
@@ -82,7 +85,9 @@ func (o *Options) setDefaults() {
 		o.Queue = 1024
 	}
 	if o.QueueBytes == 0 {
-		o.QueueBytes = 256 << 20
+		if o.QueueBytes = 256 << 20; o.Detached {
+			o.QueueBytes = 40 << 20
+		}
 	}
 	if o.Timeout == 0 {
 		o.Timeout = 10 * time.Second
@@ -112,15 +117,16 @@ func (o *Options) setDefaults() {
 // the first server of Options.URL some time after that one came back, between
 // requests.
 type Conn struct {
-	nc      *nats.Conn
-	home    *home
-	node    object.NodeID
-	lane    *Lane
-	dial    func(ctx context.Context, addr string) (net.Conn, error) // nil: as TCP does
-	timeout time.Duration
-	tracer  trace.Tracer // nil when not tracing
-	observe func(operation string) func(context.Context, time.Duration, error)
-	log     *slog.Logger
+	nc       *nats.Conn
+	home     *home
+	node     object.NodeID
+	lane     *Lane
+	detached bool
+	dial     func(ctx context.Context, addr string) (net.Conn, error) // nil: as TCP does
+	timeout  time.Duration
+	tracer   trace.Tracer // nil when not tracing
+	observe  func(operation string) func(context.Context, time.Duration, error)
+	log      *slog.Logger
 
 	mux  mux
 	work *limiter
@@ -163,7 +169,7 @@ var (
 func Connect(ctx context.Context, o Options) (*Conn, error) {
 	o.setDefaults()
 	c := &Conn{
-		node: o.Node, lane: o.Lane, dial: o.Dial, timeout: o.Timeout, log: o.Logger, observe: o.ObserveContext,
+		node: o.Node, lane: o.Lane, detached: o.Detached, dial: o.Dial, timeout: o.Timeout, log: o.Logger, observe: o.ObserveContext,
 		buffers:   o.Buffers,
 		work:      newLimiter(o.Workers, o.Queue, o.QueueBytes),
 		requests:  make(chan *nats.Msg, o.Queue+o.Workers),

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -15,7 +16,8 @@ import (
 //
 // A handler gets the caller's own bytes. Gather and Call therefore return only
 // when every handler they started has: the caller may then reuse its buffers.
-// Handlers stop when the caller's ctx ends. A nil Lane is empty.
+// Handlers stop when the caller's ctx ends. Options.Detached lifts these rules.
+// A nil Lane is empty.
 type Lane struct {
 	mu       sync.RWMutex
 	subjects map[string][]*endpoint // guarded by mu; slices are replaced, not changed
@@ -89,6 +91,9 @@ func of(here []*endpoint, n object.NodeID) *endpoint {
 
 // gatherNear is gather within the process.
 func gatherNear(ctx context.Context, near []*endpoint, m Message, each func(Answer) bool) error {
+	if slices.ContainsFunc(near, func(e *endpoint) bool { return e.conn.detached }) {
+		return gatherDetached(ctx, near, m, each)
+	}
 	if len(near) == 1 {
 		a, began := near[0].call(ctx, m)
 		if !began || ctx.Err() != nil {
@@ -107,7 +112,12 @@ func gatherNear(ctx context.Context, near []*endpoint, m Message, each func(Answ
 		})
 	}
 	defer running.Wait()
-	for range near {
+	return awaitAnswers(ctx, answers, len(near), each)
+}
+
+// awaitAnswers passes up to n answers to each.
+func awaitAnswers(ctx context.Context, answers <-chan Answer, n int, each func(Answer) bool) error {
+	for range n {
 		select {
 		case a := <-answers:
 			if each(a) {
@@ -128,6 +138,11 @@ func (e *endpoint) call(ctx context.Context, m Message) (a Answer, began bool) {
 		return Answer{From: e.conn.node, Err: err}, true
 	}
 	defer e.conn.work.done(0)
+	return e.serveNear(ctx, m)
+}
+
+// serveNear is serve for an admitted request from within the process.
+func (e *endpoint) serveNear(ctx context.Context, m Message) (a Answer, began bool) {
 	m.Near = true
 	a, began = e.serve(ctx, m)
 	a.Near = true

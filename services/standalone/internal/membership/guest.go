@@ -116,7 +116,7 @@ func (s *Guest) storage() (nodes []nodeapi.Node) {
 // ProposeRoles stages the machine's roles in the layout, and returns the next steps for the
 // operator. Once the roles have been staged, even by an earlier run of the process, ProposeRoles
 // does nothing and returns "".
-func (s *Guest) ProposeRoles(ctx context.Context) (welcome string, err error) {
+func (s *Guest) ProposeRoles(ctx context.Context, blockCapacity func(diskBytes int64) int64) (welcome string, err error) {
 	part, unproposed := s.net.Part()
 	if !unproposed {
 		return "", nil
@@ -134,7 +134,11 @@ func (s *Guest) ProposeRoles(ctx context.Context) (welcome string, err error) {
 	}
 	var roles []nodeapi.Proposal
 	for _, n := range nodes {
-		roles = append(roles, nodeapi.Proposal{Node: n.ID, Service: n.Service, CapacityBytes: disk.TotalBytes, Witness: part.Witness && n.Service == machines.Blocks})
+		role := nodeapi.Proposal{Node: n.ID, Service: n.Service, CapacityBytes: disk.TotalBytes}
+		if n.Service == machines.Blocks {
+			role.CapacityBytes, role.Witness = blockCapacity(disk.TotalBytes), part.Witness
+		}
+		roles = append(roles, role)
 	}
 	if err := s.retry(ctx, "Waiting to stage the role of this machine", func() error { return joinserver.Propose(ctx, s.net, roles) }); err != nil {
 		return "", err

@@ -141,7 +141,7 @@ func (h *health) stalled(flying, others []object.NodeID, b blockapi.Block, cross
 	}
 	return !slices.ContainsFunc(flying, func(n object.NodeID) bool {
 		r := h.record(n)
-		return !r.gone && (r.asked.IsZero() || time.Since(r.asked) < timeout)
+		return !r.gone && !r.writesHang() && (r.asked.IsZero() || time.Since(r.asked) < timeout)
 	})
 }
 

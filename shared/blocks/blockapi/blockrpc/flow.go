@@ -85,9 +85,9 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 		room := r.flying == 0 || r.flying+n <= min(r.window, c.opts.StragglerBytes) ||
 			r.flying+n <= minRemoteWindow && c.opts.Far(node)
 		switch {
-		case r.absent() && room:
+		case r.takesNoWrites() && room:
 			absent = append(absent, node)
-		case r.absent():
+		case r.takesNoWrites():
 		case !room || !first && slices.Contains(h.awaited, node):
 			full = append(full, node)
 		default:
@@ -117,6 +117,9 @@ func (c *Client) reserve(q *quorum, n int64, first bool) (to selection, ok bool)
 	for _, node := range nodes {
 		r := h.record(node)
 		r.flying += n
+		if r.unacked.IsZero() && len(q.standby) > 0 && !c.opts.Far(node) {
+			r.unacked = time.Now()
+		}
 		if r.asked.IsZero() {
 			r.asked = time.Now()
 		}
@@ -167,6 +170,11 @@ func (h *health) endTransfer(t transfer, err error) (heard bool) {
 	r, n, took := h.record(t.node), t.bytes, time.Since(t.sent)
 	r.flying -= n
 	kind := fault.KindOf(err)
+	if !unanswered(err) && !r.unacked.IsZero() {
+		if r.unacked = (time.Time{}); r.flying > 0 {
+			r.unacked = time.Now()
+		}
+	}
 	if r.replied(err); err == nil {
 		r.took = r.heard
 		r.updateRate(t, took)

@@ -55,7 +55,10 @@ type record struct {
 	asked, heard, probed, read time.Time
 	// took is when the node last took a block, or bytes of one.
 	took time.Time
-	gone bool
+	// unacked is since when the node owes the answer to a write that a witness could take instead;
+	// zero if it owes none.
+	unacked time.Time
+	gone    bool
 	// missed is when a write last left the node out, zero if it was told since.
 	missed time.Time
 	// flying are bytes on their way to the node, and window is how many may be;
@@ -120,6 +123,9 @@ func (h *health) moved(n object.NodeID) {
 	defer h.mu.Unlock()
 	r, now := h.record(n), time.Now()
 	r.asked, r.heard, r.took, r.gone = now, now, now, false
+	if !r.unacked.IsZero() {
+		r.unacked = now
+	}
 }
 
 // moving reports whether what a write lacks may still come: for a quorum, enough of the
@@ -184,7 +190,7 @@ func (h *health) asked(n object.NodeID) {
 func (h *health) absent(nodes []object.NodeID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return !slices.ContainsFunc(nodes, func(n object.NodeID) bool { return !h.record(n).absent() })
+	return !slices.ContainsFunc(nodes, func(n object.NodeID) bool { return !h.record(n).takesNoWrites() })
 }
 
 // order sorts nodes, best first, and returns how long to wait for the first

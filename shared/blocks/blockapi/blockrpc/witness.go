@@ -24,6 +24,17 @@ func (q *quorum) withoutWitnesses(nodes []object.NodeID) []object.NodeID {
 	return slices.DeleteFunc(nodes, func(n object.NodeID) bool { return slices.Contains(q.standby, n) })
 }
 
+// writeSilence is how long a full replica may acknowledge no write before a witness stands in.
+const writeSilence = 3 * time.Second
+
+// writesHang detects a node that is not absent although its disk hangs, because it answers reads
+// from memory.
+func (r *record) writesHang() bool {
+	return !r.unacked.IsZero() && time.Since(r.unacked) >= writeSilence
+}
+
+func (r *record) takesNoWrites() bool { return r.absent() || r.writesHang() }
+
 // candidates returns the nodes that the block may be sent to now. Witness nodes are included only
 // if too many full replicas are unresponsive or have failed. An overloaded full replica does not
 // count as failed, or each burst of writes would fill the witness's disk. The caller holds mu.
@@ -33,7 +44,7 @@ func (h *health) candidates(q *quorum) []object.NodeID {
 	}
 	able := slices.DeleteFunc(q.withoutWitnesses(q.open()), func(n object.NodeID) bool {
 		err := q.failed[n]
-		return h.record(n).absent() || err != nil && !fault.Is(err, fault.Overloaded) && !fault.Is(err, fault.OldEpoch)
+		return h.record(n).takesNoWrites() || err != nil && !fault.Is(err, fault.Overloaded) && !fault.Is(err, fault.OldEpoch)
 	})
 	if q.enough(able) {
 		return q.withoutWitnesses(q.open())

@@ -51,3 +51,31 @@ func TestReferenceToALostBlockIsNotFoundWithAWitness(t *testing.T) {
 		t.Errorf("got %v, want NotFound", err)
 	}
 }
+
+// A node with a hung disk may go on answering reads from the page cache.
+func TestAWitnessStandsInForAKeeperThatOnlyReads(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 20 * time.Second, AttemptTimeout: time.Minute})
+	ring := ringOf(c.ids, 3)
+	ring.Witness = c.ids[2]
+	c.ring.Store(ring)
+	c.nodes[c.ids[0]].Before(func(_ context.Context, op string) error {
+		if op != "get" {
+			<-t.Context().Done()
+		}
+		return nil
+	})
+	written := make(chan error, 1)
+	go func() {
+		_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
+		written <- err
+	}()
+	for reads := time.Tick(20 * time.Millisecond); len(written) == 0; <-reads {
+		if _, err := c.Fetch(t.Context(), ring.Epoch, c.ids[:1], object.Hash{1}); !fault.Is(err, fault.NotFound) {
+			t.Fatal(err)
+		}
+	}
+	if err := <-written; err != nil {
+		t.Fatal(err)
+	}
+}

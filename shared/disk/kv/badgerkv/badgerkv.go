@@ -39,6 +39,9 @@ type Options struct {
 	// since the last Sync, in any order, a crash of the process does not. The caller
 	// brings them back: a damaged log of commits is cut, too, and newer ones dropped.
 	NoSync bool
+	// Isolated is for a process with stores on several disks. On Linux, a commit to a failed or hung
+	// disk then affects no other store. Memtables are flushed at a third of MemTableBytes.
+	Isolated bool
 	// ReserveBytes is the free space below which commits are refused. 0 means
 	// 256 MiB.
 	ReserveBytes int64
@@ -93,6 +96,8 @@ type Store struct {
 	opt   Options
 	space *freespace.Gauge
 	lock  *os.File // of the directory
+	// isolator is nil unless the store is isolated; guarded by committing.
+	isolator *isolator
 	// db is nil once it could not be opened again.
 	db atomic.Pointer[badger.DB]
 	// failed is the first error of a commit whose outcome is unknown. After a
@@ -109,7 +114,7 @@ type Store struct {
 	closing atomic.Bool
 	// containments counts the scans that found a corrupt table. Each fails the reads in progress.
 	containments atomic.Int64
-	// committing is read-held by commits.
+	// committing is read-held by commits, and held by those of an isolated store.
 	committing sync.RWMutex
 
 	// damage is what was lost, nil for nothing; stored under damaging.
@@ -146,8 +151,12 @@ func (s *Store) commit(b *kv.Batch) error {
 		return err
 	}
 	defer s.using.RUnlock()
-	s.committing.RLock()
-	defer s.committing.RUnlock()
+	lock := s.committing.RLocker()
+	if s.isolator != nil {
+		lock = &s.committing
+	}
+	lock.Lock()
+	defer lock.Unlock()
 	if b.Bytes() > s.MaxBatchBytes() {
 		return fault.New(fault.Invalid, "batch of %d bytes is larger than %d", b.Bytes(), s.MaxBatchBytes())
 	}
@@ -170,6 +179,9 @@ func (s *Store) commit(b *kv.Batch) error {
 	defer s.changes.Add(1)
 	began := b.Clock()
 	err := txn.Commit()
+	if err == nil && s.isolator != nil {
+		err = s.isolator.err
+	}
 	if err == nil && !msyncIsDurable && !s.opt.NoSync {
 		err = s.syncFiles()
 	}

@@ -217,6 +217,9 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 			}
 			return err
 		})
+		if err == nil && s.isolator != nil {
+			err = s.isolator.err
+		}
 		if err != nil {
 			return err
 		}

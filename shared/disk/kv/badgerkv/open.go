@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -43,6 +44,9 @@ func Open(dir string, opt Options) (*Store, error) {
 	s := &Store{
 		dir: dir, opt: opt, space: freespace.New(dir, opt.FreeBytes),
 		scanRequests: make(chan struct{}, 1), stop: make(chan struct{}), stopped: make(chan struct{}),
+	}
+	if opt.Isolated && runtime.GOOS == "linux" {
+		s.isolator = &isolator{logger: logger{opt.Log}, store: s}
 	}
 	free, err := s.space.Free(opt.openBytes())
 	if err != nil {
@@ -140,11 +144,20 @@ func (s *Store) openBadger() error {
 	// Return free memory to the OS first. Go has to zero memory that it reuses, and zeroing would
 	// make the whole empty memtable resident at once.
 	debug.FreeOSMemory()
+	if s.isolator != nil {
+		bo.Logger = s.isolator
+	}
 	db, err := badger.Open(bo)
 	if err != nil {
 		return openError(s.dir, err)
 	}
 	stopSizePolling(db)
+	if s.opt.Isolated {
+		shrinkMemtables(db, s.opt.MemTableBytes/3)
+	}
+	if s.isolator != nil {
+		s.isolator.err = s.isolator.writeLog(db)
+	}
 	if err := s.finishOpen(db, lost); err != nil {
 		return errors.Join(err, db.Close())
 	}
@@ -178,7 +191,7 @@ func (s *Store) closeBadger() error {
 		return nil
 	}
 	tables, unreadable := s.tables()
-	if err := db.Close(); err != nil {
+	if err := s.isolator.close(db); err != nil {
 		return fault.Wrap(fault.Internal, err, "close %s", s.dir)
 	}
 	if unreadable != nil {

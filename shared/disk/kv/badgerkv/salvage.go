@@ -250,7 +250,7 @@ func (v *salvage) replace() error {
 		return nil
 	}
 	aside := filepath.Join(v.dir, AsideDir)
-	if err := os.MkdirAll(aside, 0o700); err != nil {
+	if err := os.Mkdir(aside, 0o700); err != nil && !errors.Is(err, os.ErrExist) { // the disk may be unmounted
 		return err
 	}
 	for path, data := range v.fixed {

@@ -1,0 +1,109 @@
+package badgerkv
+
+import (
+	"errors"
+	"reflect"
+	"runtime"
+	"strings"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/ristretto/v2/z"
+
+	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
+	"hangar.example/hangar.git/shared/disk/osfile"
+)
+
+// Badger appends to its write-ahead log through a memory mapping. On a failed disk, the page fault
+// kills the process. On a hung disk it stops all goroutines at the next garbage collection. An
+// isolated store therefore lays anonymous memory over the mapping, and writes each commit to the
+// file with a system call. See docs/adr/0024.
+
+// isolator hooks into Badger's goroutines as its logger. Commits run one at a time, so each is in
+// one log, and the fields need no lock.
+type isolator struct {
+	logger
+	store   *Store
+	log     *z.MmapFile // the log whose mapping is overlaid
+	written uint64      // its length on the disk
+	err     error       // the first failure, after which nothing is written
+}
+
+// overlayBytes is the amount of anonymous memory after which the overlay is renewed to free it.
+const overlayBytes = 128 << 10
+
+// private returns a field of Badger's unexported state, as a value that can be set.
+func private(v reflect.Value, path ...string) reflect.Value {
+	for _, name := range path {
+		v = reflect.Indirect(v).FieldByName(name)
+	}
+	return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
+}
+
+// logOf returns the write-ahead log of a memtable.
+func logOf(memtable reflect.Value) *z.MmapFile {
+	return (*z.MmapFile)(private(memtable, "wal", "MmapFile").UnsafePointer())
+}
+
+// Debugf writes a commit to the disk after Badger has logged it, and before readers can see it.
+func (i *isolator) Debugf(format string, _ ...any) {
+	if format == "Sending updates to subscribers" && i.err == nil {
+		i.err = i.writeLog(i.store.db.Load())
+	}
+}
+
+// writeLog writes the new entries of the current log. Badger has written the first commit of a new
+// log through the real mapping.
+func (i *isolator) writeLog(db *badger.DB) (err error) {
+	memtable := private(reflect.ValueOf(db), "mt")
+	log, end := logOf(memtable), private(memtable, "wal", "writeAt").Uint()
+	if log == i.log {
+		if _, err = log.Fd.WriteAt(log.Data[i.written:end], int64(i.written)); err == nil && !i.store.opt.NoSync {
+			err = osfile.SyncData(log.Fd)
+		}
+	}
+	if err == nil && (log != i.log || end/overlayBytes != i.written/overlayBytes) {
+		err = overlay(log.Data)
+	}
+	i.log, i.written = log, end
+	return err
+}
+
+// Errorf ends the goroutine that would retry a flush forever while Close waits for it. The next
+// Open replays the memtable's log.
+func (i *isolator) Errorf(format string, args ...any) {
+	i.logger.Errorf(format, args...)
+	if db := i.store.db.Load(); strings.HasPrefix(format, "error flushing memtable") && db != nil && db.IsClosed() {
+		runtime.Goexit()
+	}
+}
+
+// close closes Badger and the logs that it has not flushed, so that a failed disk can be unmounted.
+// After a failure, the current memtable is not flushed. A nil isolator just closes Badger.
+func (i *isolator) close(db *badger.DB) error {
+	if i == nil {
+		return db.Close()
+	}
+	var logs []*z.MmapFile
+	if memtable := private(reflect.ValueOf(db), "mt"); i.store.failed.Load() != nil && !memtable.IsNil() {
+		logs = append(logs, logOf(memtable))
+		memtable.SetZero()
+	}
+	err := badgerfile.Guarded(db.Close)
+	for _, memtable := range private(reflect.ValueOf(db), "imm").Seq2() {
+		logs = append(logs, logOf(memtable))
+	}
+	for _, log := range logs {
+		err = errors.Join(err, z.Munmap(log.Data), log.Fd.Close())
+	}
+	return err
+}
+
+// shrinkMemtables lowers the size of memtables but not the limit of a batch, which Badger derives
+// from it in Open. Compactions may be reading the size, and work with either value.
+//
+//go:norace
+func shrinkMemtables(db *badger.DB, size int64) {
+	for _, owner := range []reflect.Value{reflect.ValueOf(db), private(reflect.ValueOf(db), "mt")} {
+		(*badger.Options)(private(owner, "opt").Addr().UnsafePointer()).MemTableSize = size
+	}
+}
