@@ -234,7 +234,7 @@ func (c *Client) pollRange(ctx context.Context, q Query, seen string, timeout ti
 		return Changes{}, false, err
 	}
 	if out.SeenMarker == "" {
-		return Changes{}, false, invalid(op, "the answer has no seen marker: is this a K2V API?")
+		return Changes{}, false, invalid(op, "the response has no seen marker: is this a K2V API?")
 	}
 	return Changes{items(q.PartitionKey, out.Items), out.SeenMarker}, true, nil
 }
@@ -256,7 +256,7 @@ func (c *Client) post(ctx context.Context, r request, in, out any) (response, er
 		if r.effect != reads {
 			kind = ErrIndeterminate
 		}
-		return response{}, &Error{Op: r.op, Kind: kind, Message: "the answer is none of K2V", Cause: err}
+		return response{}, &Error{Op: r.op, Kind: kind, Message: "the response is not a K2V response", Cause: err}
 	}
 	return resp, nil
 }

@@ -74,7 +74,7 @@ type Client struct {
 func New(o Options) (*Client, error) {
 	u, err := url.Parse(o.Endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("k2v: endpoint %q: want such as http://127.0.0.1:3904", o.Endpoint)
+		return nil, fmt.Errorf("k2v: endpoint %q: want a URL such as http://127.0.0.1:3904", o.Endpoint)
 	}
 	for name, value := range map[string]string{
 		"Region": o.Region, "Bucket": o.Bucket, "AccessKeyID": o.AccessKeyID, "SecretAccessKey": o.SecretAccessKey,

@@ -93,7 +93,7 @@ func answered(r request, status int, header http.Header, body []byte) *Error {
 	}
 	e.Kind = kind(r, status, e.Code)
 	if errors.Is(e.Kind, ErrInvalid) && e.Code == "" { // which K2V always has
-		e.Message = "the answer is none of K2V: is this a K2V API?"
+		e.Message = "unexpected response: is this a K2V API?"
 	}
 	if s, err := strconv.Atoi(header.Get("Retry-After")); err == nil && s > 0 {
 		e.after = time.Duration(min(s, int(maxAsked/time.Second))) * time.Second

@@ -62,7 +62,7 @@ func (c *Client) ReadIndex(ctx context.Context, q IndexQuery) (IndexPage, error)
 		NextStart     string      `json:"nextStart"`
 	}
 	if err := json.Unmarshal(resp.body, &out); err != nil {
-		return IndexPage{}, &Error{Op: op, Kind: ErrInvalid, Message: "the answer is none of K2V", Cause: err}
+		return IndexPage{}, &Error{Op: op, Kind: ErrInvalid, Message: "the response is not a K2V response", Cause: err}
 	}
 	return IndexPage{out.PartitionKeys, out.More, out.NextStart}, nil
 }

@@ -83,13 +83,13 @@ func readItem(op, partition, sort string, resp response) (Item, error) {
 	item := Item{PartitionKey: partition, SortKey: sort, Token: Token(resp.header.Get(tokenHeader))}
 	switch {
 	case item.Token == "":
-		return Item{}, invalid(op, "the answer has no causality token: is this a K2V API?")
+		return Item{}, invalid(op, "the response has no causality token: is this a K2V API?")
 	case resp.status == http.StatusNoContent:
 		item.Deleted = true
 	case resp.header.Get("Content-Type") == "application/json":
 		var values [][]byte
 		if err := json.Unmarshal(resp.body, &values); err != nil {
-			return Item{}, &Error{Op: op, Kind: ErrInvalid, Message: "the answer is none of K2V", Cause: err}
+			return Item{}, &Error{Op: op, Kind: ErrInvalid, Message: "the response is not a K2V response", Cause: err}
 		}
 		item.fill(values)
 	default:
@@ -121,7 +121,7 @@ func (c *Client) DeleteItem(ctx context.Context, partition, sort string, token T
 	case partition == "":
 		return invalid(op, "the partition key is empty")
 	case token == "":
-		return invalid(op, "there is no token: what is deleted must have been read")
+		return invalid(op, "there is no token: read the item before deleting it")
 	}
 	_, err := c.do(ctx, request{
 		op: op, method: http.MethodDelete, effect: repeatable, partition: partition,
@@ -143,7 +143,7 @@ func (c *Client) pollItem(ctx context.Context, partition, sort string, token Tok
 	case partition == "":
 		return Item{}, false, invalid(op, "the partition key is empty")
 	case token == "":
-		return Item{}, false, invalid(op, "there is no token: give that of a read, or Unseen")
+		return Item{}, false, invalid(op, "there is no token: pass the token of a read, or Unseen")
 	}
 	resp, err := c.do(ctx, request{
 		op: op, method: http.MethodGet, partition: partition, header: acceptBoth, wait: timeout, forever: forever,

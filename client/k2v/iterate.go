@@ -65,7 +65,7 @@ func pages[T any](limit int, start string, read func(start string, limit int) (p
 			case !more || limit > 0 && left <= 0:
 				return
 			case next == "" || next == start:
-				yield(zero, invalid("list", "the server says that there is more, but not where"))
+				yield(zero, invalid("list", "the server reports more results, but no continuation key"))
 				return
 			}
 			start = next

@@ -138,7 +138,7 @@ func (c *Client) try(ctx context.Context, r request) (response, error) {
 	case err != nil:
 		return response{}, lost(r, true, err)
 	case int64(len(body)) > c.o.MaxResponse && r.effect == reads:
-		return response{}, &Error{Op: r.op, Kind: ErrTooLarge, Message: "the answer is larger than Options.MaxResponse"}
+		return response{}, &Error{Op: r.op, Kind: ErrTooLarge, Message: "the response is larger than Options.MaxResponse"}
 	}
 	return response{resp.StatusCode, resp.Header, body}, nil
 }

@@ -38,7 +38,7 @@ func archives(version, processor string) map[string]string {
 // run writes the image archives. If push names a registry, it also pushes the images.
 func run(ctx context.Context, b build, processors []string, out, push string) error {
 	if len(processors) == 0 || b.programs == "" || b.version == "" {
-		return errors.New("say -programs, -version and the processors")
+		return errors.New("specify -programs, -version and the architectures")
 	}
 	images := slices.DeleteFunc(slices.Clone(images), func(i image) bool { // toolbox.sh has printed why the toolbox is missing
 		_, err := os.Stat(filepath.Join(b.programs, processors[0], toolboxFolder))

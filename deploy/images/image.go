@@ -50,7 +50,7 @@ var images = []image{
 	},
 	{
 		// A Compose file for MinIO must work with only the image name changed.
-		name: "hangar-minio", title: "Hangar in the place of MinIO's image", programs: []string{"hangar", "minio-tools"},
+		name: "hangar-minio", title: "Hangar as a drop-in replacement for MinIO's image", programs: []string{"hangar", "minio-tools"},
 		toolbox: true, entrypoint: toolPath + "/docker-entrypoint.sh",
 		// /dev/shm is writable for any user, also with a read-only root file system.
 		env:   []string{"HANGAR_DATA_LINK=/dev/shm/hangar-data", "MC_CONFIG_DIR=/tmp/.mc"},

@@ -14,13 +14,13 @@ import (
 func main() {
 	var b build
 	var created int64
-	out := flag.String("out", ".", "folder for the archives")
-	push := flag.String("push", "", "send them to this place in a registry too, such as registry.example.org/hangar")
-	flag.StringVar(&b.programs, "programs", "", "folder with the programs, in one folder for each processor")
-	flag.StringVar(&b.version, "version", "", "version of the programs, and tag of the images")
+	out := flag.String("out", ".", "directory for the archives")
+	push := flag.String("push", "", "also push the images to this repository prefix, such as registry.example.org/hangar")
+	flag.StringVar(&b.programs, "programs", "", "directory of the binaries, with a subdirectory for each architecture")
+	flag.StringVar(&b.version, "version", "", "version of the binaries, and tag of the images")
 	flag.StringVar(&b.revision, "revision", "", "commit that they were built from")
 	flag.StringVar(&b.licence, "licence", "LICENSE", "file with the licence")
-	flag.Int64Var(&created, "created", 0, "when that was, in seconds since 1970: the same programs make the same images")
+	flag.Int64Var(&created, "created", 0, "commit time in Unix seconds, for reproducible images")
 	flag.Parse()
 	b.created = time.Unix(created, 0).UTC()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

@@ -191,7 +191,7 @@ func (g *Guard) Warnings() []string {
 	if g.CheckNotBehind() != nil {
 		effect += ", and buckets with lifecycle rules or Object Lock refuse uploads here"
 	}
-	resume := "type today's date: hangar worker set confirm-date YYYY-MM-DD"
+	resume := "confirm today's date: hangar worker set confirm-date YYYY-MM-DD"
 	if g.stateFile() == "" {
 		resume = "restart this process"
 	}

@@ -140,7 +140,7 @@ func TestBuckets(t *testing.T) {
 	s.want(200, "POST", "/v2/RemoveBucketAlias", m{"bucketId": id, "localAlias": "own", "accessKeyId": key})
 	s.want(404, "GET", "/v2/GetBucketInfo?globalAlias=pictures", nil)
 	s.want(200, "POST", "/v2/RemoveBucketAlias", m{"bucketId": id, "globalAlias": "photos"}) // "mine" is left
-	if a := s.want(400, "POST", "/v2/RemoveBucketAlias", m{"bucketId": id, "localAlias": "mine", "accessKeyId": key}); !strings.Contains(fmt.Sprint(a.json["message"]), "last name") {
+	if a := s.want(400, "POST", "/v2/RemoveBucketAlias", m{"bucketId": id, "localAlias": "mine", "accessKeyId": key}); !strings.Contains(fmt.Sprint(a.json["message"]), "last alias") {
 		t.Errorf("%s", a.body)
 	}
 	s.want(200, "POST", "/v2/AddBucketAlias", m{"bucketId": id, "globalAlias": "photos"})
@@ -277,8 +277,8 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		{"CreateBucket", []int{}, "it has to be an object, not a list"},
 		{"CreateBucket", m{"globalAlias": 5}, "globalAlias has to be a string, not a number"},
 		{"UpdateBucket?id=" + strings.Repeat("0", 32), m{"quotas": m{"maxSize": "1G"}}, "quotas.maxSize has to be a whole number, not a string"},
-		{"UpdateBucket?id=" + strings.Repeat("0", 32), m{"quotas": m{"maxSize": -1}}, "a quota is not negative"},
-		{"AddBucketAlias", m{"bucketId": strings.Repeat("0", 32), "localAlias": "x"}, "give either globalAlias, or localAlias and accessKeyId"},
+		{"UpdateBucket?id=" + strings.Repeat("0", 32), m{"quotas": m{"maxSize": -1}}, "a quota must not be negative"},
+		{"AddBucketAlias", m{"bucketId": strings.Repeat("0", 32), "localAlias": "x"}, "specify either globalAlias, or localAlias and accessKeyId"},
 		{"ApplyClusterLayout", m{"version": 9}, "version 9 was requested"},
 	} {
 		message := fmt.Sprint(s.want(400, "POST", "/v2/"+c.path, c.in).json["message"])

@@ -17,11 +17,11 @@ import (
 
 // Audit holds the settings of the audit log.
 type Audit struct {
-	Targets     []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
-	Days        uint16          `env:"HANGAR_AUDIT_DAYS" envDefault:"400" desc:"Days for which the audit log keeps changes to the cluster; 0: as long as there is room"`
-	RequestDays uint16          `env:"HANGAR_AUDIT_REQUEST_DAYS" envDefault:"30" desc:"Days for which the audit log keeps requests of clients; 0: as long as there is room"`
-	Bytes       config.Bytes    `env:"HANGAR_AUDIT_BYTES" envDefault:"1073741824" desc:"Size that the log of changes and the log of requests may each have in one copy of the metadata, in bytes or as 1GiB; 1MiB at least. The oldest entries go first"`
-	Proxies     config.Networks `env:"HANGAR_ADMIN_TRUSTED_PROXIES" desc:"Addresses and ranges of the proxies in front of the Admin API, comma separated. The audit log then names the client that a proxy names (X-Forwarded-For)"`
+	Targets     []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that receive the audit log, comma separated. Set it on gateways and admin processes"`
+	Days        uint16          `env:"HANGAR_AUDIT_DAYS" envDefault:"400" desc:"Retention of cluster changes in the audit log, in days; 0: until the size limit is reached"`
+	RequestDays uint16          `env:"HANGAR_AUDIT_REQUEST_DAYS" envDefault:"30" desc:"Retention of client requests in the audit log, in days; 0: until the size limit is reached"`
+	Bytes       config.Bytes    `env:"HANGAR_AUDIT_BYTES" envDefault:"1073741824" desc:"Size limit of each audit log (changes and requests) per metadata replica, in bytes or as 1GiB; at least 1MiB. The oldest entries are deleted first"`
+	Proxies     config.Networks `env:"HANGAR_ADMIN_TRUSTED_PROXIES" desc:"Addresses and ranges of the proxies in front of the Admin API, comma separated. The audit log then records the client address from X-Forwarded-For"`
 }
 
 // minAuditBytes is the lowest allowed size limit of an audit log.
@@ -35,7 +35,7 @@ func (c *Config) targets() (all map[setting.Target]target.Target, audited []sett
 	for i, name := range c.Audit.Targets {
 		for t, to := range all {
 			if t.Name == name && !target.TakesAudit(to) {
-				return nil, nil, errors.New("HANGAR_AUDIT_TARGETS: Redis takes the audit log in the formats list and stream only")
+				return nil, nil, errors.New("HANGAR_AUDIT_TARGETS: Redis accepts the audit log in the formats list and stream only")
 			} else if t.Name == name {
 				audited = append(audited, t)
 			}

@@ -43,7 +43,7 @@ func (f *fleet) clockSkewWarnings() (warnings []string) {
 		if off < 0 {
 			word = "behind"
 		}
-		warnings = append(warnings, fmt.Sprintf("the clock of %s is %s %s that of most processes: have it set by NTP", r.host, off.Abs(), word))
+		warnings = append(warnings, fmt.Sprintf("the clock of %s is %s %s that of most processes: synchronize it with NTP", r.host, off.Abs(), word))
 	}
 	return warnings
 }

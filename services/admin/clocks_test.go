@@ -18,8 +18,8 @@ func TestClocksThatDifferFromMost(t *testing.T) {
 		want  []string
 	}{
 		{"alike", []time.Duration{0, -time.Second, 900 * time.Millisecond}, nil},
-		{"one ahead", []time.Duration{0, time.Hour, 0}, []string{"the clock of b is 1h0m0s ahead of that of most processes: have it set by NTP"}},
-		{"one behind, and the admin with it", []time.Duration{0, time.Hour, time.Hour}, []string{"the clock of a is 1h0m0s behind that of most processes: have it set by NTP"}},
+		{"one ahead", []time.Duration{0, time.Hour, 0}, []string{"the clock of b is 1h0m0s ahead of that of most processes: synchronize it with NTP"}},
+		{"one behind, and the admin with it", []time.Duration{0, time.Hour, time.Hour}, []string{"the clock of a is 1h0m0s behind that of most processes: synchronize it with NTP"}},
 		{"nobody says", nil, nil},
 	} {
 		f := newFleet(nil, nil)

@@ -119,7 +119,7 @@ func TestANodeThatIsDownIsNotWaitedForLong(t *testing.T) {
 	}
 	a := s.want(200, "POST", "/v2/ListWorkers?node=*", m{})
 	// One that is up is given ten seconds.
-	if _, why := a.multi(metaNode); !strings.HasPrefix(why, "the node is down") || !strings.Contains(why, "no answer within 2s") {
+	if _, why := a.multi(metaNode); !strings.HasPrefix(why, "the node is down") || !strings.Contains(why, "no response within 2s") {
 		t.Errorf("%s", a.body)
 	}
 }

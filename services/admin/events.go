@@ -53,10 +53,10 @@ func (s *Service) SendEvents(b object.BucketID) {
 type eventMetrics struct{ *notify.Sender }
 
 var (
-	descEventsSent    = eventsDesc("sent_total", "Events that the target has taken from this process.")
-	descEventsFailed  = eventsDesc("failures_total", "Attempts to send an event that the target did not take.")
+	descEventsSent    = eventsDesc("sent_total", "Events that this process delivered to the target.")
+	descEventsFailed  = eventsDesc("failures_total", "Failed attempts to deliver an event to the target.")
 	descEventsGaps    = eventsDesc("gaps_total", "Times that events were dropped because too many were queued for the target.")
-	descEventsWaiting = eventsDesc("waiting", "Events that wait for the target because it does not take them.")
+	descEventsWaiting = eventsDesc("waiting", "Events that are queued because delivery to the target fails.")
 )
 
 func eventsDesc(name, help string) *prometheus.Desc {

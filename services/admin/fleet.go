@@ -221,10 +221,10 @@ func (f *fleet) lameServers() (warnings []string) {
 	for at, s := range f.servers {
 		why := s.node.Failing
 		if silent := time.Since(s.at); !s.up(time.Now()) {
-			why = strings.TrimSuffix("it was last heard of "+silent.Round(time.Second).String()+" ago; "+why, "; ")
+			why = strings.TrimSuffix("it was last seen "+silent.Round(time.Second).String()+" ago; "+why, "; ")
 		}
 		if why != "" {
-			warnings = append(warnings, fmt.Sprintf("the NATS server on %s in %s keeps no copy of the control state: %s", at[0], at[1], why))
+			warnings = append(warnings, fmt.Sprintf("the NATS server on %s in %s has no replica of the control state: %s", at[0], at[1], why))
 		}
 	}
 	slices.Sort(warnings)

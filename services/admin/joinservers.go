@@ -146,7 +146,7 @@ func (s *Service) serveProposals(g *lifecycle.Group) error {
 		return s.Propose(ctx, roles)
 	})
 	if err == nil {
-		g.Defer("proposals of machines", func(context.Context) error { stop(); return nil })
+		g.Defer("staged roles of machines", func(context.Context) error { stop(); return nil })
 	}
 	return err
 }

@@ -18,14 +18,14 @@ func (s *Service) maintainLevel(ctx context.Context) error {
 		if !migrated {
 			err := s.ops.Keys.BindFolders(ctx)
 			if migrated = err == nil; !migrated {
-				s.deps.Log.WarnContext(ctx, "keys of folders still go by the names of their buckets: trying again", "error", err)
+				s.deps.Log.WarnContext(ctx, "cannot convert the policies of folder keys to bucket ids yet: trying again", "error", err)
 			}
 		}
 		if err := s.ops.RaiseLevel(ctx); err != nil {
 			s.deps.Log.DebugContext(ctx, "cannot raise the feature level yet", "error", err)
 		}
 		if err := s.ops.KeepSeals(ctx); err != nil {
-			s.deps.Log.DebugContext(ctx, "the keys that gateways encrypt with are not noted yet", "error", err)
+			s.deps.Log.DebugContext(ctx, "cannot record the encryption keys of gateways yet", "error", err)
 		}
 	}
 	return nil

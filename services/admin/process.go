@@ -27,7 +27,7 @@ type ProcessConfig struct {
 	Process process.Config
 	Birth   Birth
 	Control ControlUser
-	DataDir string `env:"HANGAR_DATA_DIR" desc:"Folder for a copy of buckets, keys and layout, from which they can be restored; empty: no copy"`
+	DataDir string `env:"HANGAR_DATA_DIR" desc:"Directory for a copy of buckets, keys and layout, from which they can be restored; empty: no copy"`
 }
 
 // ControlUser is the user of NATS that may change the control state, where that
@@ -35,7 +35,7 @@ type ProcessConfig struct {
 type ControlUser struct {
 	Name     string `env:"HANGAR_NATS_CONTROL_USER" desc:"NATS user that may change buckets, keys and layout; empty: HANGAR_NATS_USER may do so"`
 	Password string `env:"HANGAR_NATS_CONTROL_PASSWORD" file:"true" desc:"Password of that user"`
-	Inbox    string `env:"HANGAR_NATS_CONTROL_INBOX" desc:"Prefix of the subjects that answers to that user arrive on"`
+	Inbox    string `env:"HANGAR_NATS_CONTROL_INBOX" desc:"Inbox prefix for replies to that user"`
 }
 
 // connect connects to the same servers as nats, as this user.
@@ -55,9 +55,9 @@ func (c ControlUser) connect(g *lifecycle.Group, p *process.Process, nats proces
 // on, where the consistency mode, the copies and the partitions may change.
 type Birth struct {
 	Region            string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
-	ReplicationFactor int                 `env:"HANGAR_REPLICATION_FACTOR" envDefault:"3" desc:"Copies that a new cluster keeps of everything. Later hangar layout config --copies changes it, and this setting has no effect"`
-	Consistency       catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
-	PartitionBits     uint8               `env:"HANGAR_PARTITION_BITS" envDefault:"8" desc:"A new cluster has two to the power of this many partitions"`
+	ReplicationFactor int                 `env:"HANGAR_REPLICATION_FACTOR" envDefault:"3" desc:"Replication factor of a new cluster. For an existing cluster, use hangar layout config --copies"`
+	Consistency       catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency mode of a new cluster: consistent; degraded (reads need only one replica); dangerous (reads and writes need only one replica)"`
+	PartitionBits     uint8               `env:"HANGAR_PARTITION_BITS" envDefault:"8" desc:"Number of partitions of a new cluster, as an exponent of two"`
 }
 
 // Validate implements config.Validator.

@@ -101,7 +101,7 @@ func (f *survey) decide() (v verdict, why string) {
 	}
 	for _, m := range f.members {
 		if !f.answered(m) {
-			return after(f.waited, knownClusterWait, refuse), fmt.Sprintf("%s, and storage node %s cannot be asked whether it has seen more than the copy here", control.Reason(f.doubt), m)
+			return after(f.waited, knownClusterWait, refuse), fmt.Sprintf("%s, and storage node %s is unreachable and may have a newer copy", control.Reason(f.doubt), m)
 		}
 	}
 	if slices.ContainsFunc(informed, f.precedes) {
@@ -184,9 +184,9 @@ func (s *Service) restore(ctx context.Context, why string) {
 		s.deps.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
 		return
 	}
-	s.deps.Log.WarnContext(ctx, "the control state is restored from what this process knew", "because", why, "revision", rev)
+	s.deps.Log.WarnContext(ctx, "the control state is restored from this process's copy", "because", why, "revision", rev)
 	if err := s.deps.Mirror.WaitRevision(ctx, rev); err != nil {
-		s.deps.Log.WarnContext(ctx, "the restored control state is not seen yet", "error", err)
+		s.deps.Log.WarnContext(ctx, "the restored control state is not visible yet", "error", err)
 	}
 }
 
@@ -196,7 +196,7 @@ func (s *Service) restore(ctx context.Context, why string) {
 func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agreed bool) {
 	f, err := s.takeSurvey(ctx)
 	if err != nil {
-		s.deps.Log.DebugContext(ctx, "storage nodes are not asked for their control state yet", "error", err)
+		s.deps.Log.DebugContext(ctx, "cannot query the storage nodes for their control state yet", "error", err)
 		return false
 	}
 	f.waited = waited

@@ -31,7 +31,7 @@ func (s *Service) restoreFromStorageNode(ctx context.Context, f *survey) (err er
 	for range fetchAttempts {
 		var rev catalog.Revision
 		if rev, err = s.restoreCopyOf(ctx, f, from); err == nil {
-			s.deps.Log.WarnContext(ctx, "NATS held an old control state: the last one is restored from the copy of a storage node",
+			s.deps.Log.WarnContext(ctx, "NATS held an old control state: the latest one is restored from the copy of a storage node",
 				"node", from.ID.String(), "service", from.Service, "revision", rev)
 			return s.deps.Mirror.WaitRevision(ctx, rev)
 		}
@@ -56,13 +56,13 @@ func (f *survey) bestSource() (from nodeapi.Starting, err error) {
 		switch {
 		case o.Known.Cluster != cluster || cluster == "":
 		case o.Service == "admin" && (o.Known.Revision > f.revision || slices.Compare(o.ID[:], f.self[:]) < 0):
-			return from, fault.New(fault.Conflict, "admin process %s is there to restore the control state", o.ID)
+			return from, fault.New(fault.Conflict, "admin process %s is responsible for restoring the control state", o.ID)
 		case o.Known.Revision == newest && newest > f.revision && slices.Contains(catalog.StorageServices, o.Service):
 			from = o
 		}
 	}
 	if from.ID.IsZero() {
-		return from, fault.New(fault.NotFound, "no storage node has the last state")
+		return from, fault.New(fault.NotFound, "no storage node has the latest state")
 	}
 	return from, nil
 }
@@ -83,7 +83,7 @@ func (s *Service) restoreCopyOf(ctx context.Context, f *survey, from nodeapi.Sta
 	}
 	for _, m := range c.Members() {
 		if !f.answered(m) {
-			return 0, fault.New(fault.Unavailable, "storage node %s cannot be asked whether it has seen more", m)
+			return 0, fault.New(fault.Unavailable, "storage node %s is unreachable and may have a newer copy", m)
 		}
 	}
 	return s.store.Restore(ctx, bytes.NewReader(export), false)

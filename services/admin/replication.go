@@ -112,12 +112,12 @@ func (w *replicationWatch) warn() []string {
 }
 
 var (
-	descWaiting    = replicationDesc("waiting_changes", "Changes that the target has yet to get.")
-	descBehind     = replicationDesc("behind_bytes", "Content of the changes that the target has yet to get.")
-	descAge        = replicationDesc("behind_seconds", "Age of the oldest change that the target has yet to get.")
-	descUncompared = replicationDesc("uncompared_bytes", "Content that a comparison or the first copy has yet to look at, at most.")
+	descWaiting    = replicationDesc("waiting_changes", "Changes that are queued for the target.")
+	descBehind     = replicationDesc("behind_bytes", "Size of the changes that are queued for the target.")
+	descAge        = replicationDesc("behind_seconds", "Age of the oldest change that is queued for the target.")
+	descUncompared = replicationDesc("uncompared_bytes", "Upper bound of the data that a comparison or the first copy has yet to check.")
 	descRefused    = replicationDesc("refused_changes", "Changes that could not be copied to the target.")
-	descBlocked    = replicationDesc("blocked_buckets", "Buckets of which nothing gets through to the target.")
+	descBlocked    = replicationDesc("blocked_buckets", "Buckets for which replication to the target is blocked.")
 )
 
 func replicationDesc(name, help string) *prometheus.Desc {

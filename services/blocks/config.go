@@ -19,21 +19,21 @@ type Config struct {
 	// cache size, and must survive each other's disk failures.
 	Disks int
 
-	DataDirs string `env:"HANGAR_BLOCKS_DATA_DIRS" desc:"Directories for blocks, a disk each, with capacities: /mnt/a=2TB,/mnt/b,/mnt/old=ro (drained), /mnt/dead=lost (its disk is gone); main=500GB is the node's own directory, which keeps the index and takes no blocks unless it is listed. Empty: the node's own directory alone"`
+	DataDirs string `env:"HANGAR_BLOCKS_DATA_DIRS" desc:"Directories for blocks, one per disk, with optional capacities: /mnt/a=2TB,/mnt/b,/mnt/old=ro (drain it), /mnt/dead=lost (its disk has failed); main=500GB is the node's own directory, which holds the index and stores blocks only if it is listed. Empty: only the node's own directory"`
 
 	SegmentMiB  int64         `env:"HANGAR_BLOCKS_SEGMENT_MIB" envDefault:"1024" desc:"Size of the files that blocks are appended to"`
 	ReserveMiB  int64         `env:"HANGAR_BLOCKS_RESERVE_MIB" envDefault:"1024" desc:"Free disk space below which writes are refused. Half of it may be used to free space"`
-	MemTableMiB int64         `env:"HANGAR_BLOCKS_MEMTABLE_MIB" envDefault:"8" desc:"Size of a database table of the index in memory. Up to six times as much is used"`
-	CacheMiB    int64         `env:"HANGAR_BLOCKS_CACHE_MIB" envDefault:"8" desc:"Memory that caches the index, in addition to the cache of the system"`
-	GCGrace     time.Duration `env:"HANGAR_BLOCKS_GC_GRACE" envDefault:"0s" desc:"How long blocks are kept after their object was deleted or replaced; at least 6m. 0s: half a minute, so that running downloads can end, and up to 10m where it is not certain that nobody needs them"`
+	MemTableMiB int64         `env:"HANGAR_BLOCKS_MEMTABLE_MIB" envDefault:"8" desc:"Size of a memtable of the block index. Up to six times as much memory is used"`
+	CacheMiB    int64         `env:"HANGAR_BLOCKS_CACHE_MIB" envDefault:"8" desc:"Size of the block index cache, in addition to the page cache"`
+	GCGrace     time.Duration `env:"HANGAR_BLOCKS_GC_GRACE" envDefault:"0s" desc:"How long blocks are kept after their object was deleted or replaced; at least 6m. 0s: half a minute, so that running downloads can finish, and up to 10m if the blocks may still be in use"`
 	GCUnsafe    bool          `env:"HANGAR_BLOCKS_GC_UNSAFE" desc:"For tests only: allow a shorter HANGAR_BLOCKS_GC_GRACE, with which running writes lose their data"`
 	GCSweep     time.Duration `env:"HANGAR_BLOCKS_GC_SWEEP" envDefault:"24h" desc:"How often a node checks for all blocks that their object still exists"`
-	DeadShare   float64       `env:"HANGAR_BLOCKS_COMPACT_SHARE" envDefault:"0.5" desc:"A file of blocks is rewritten to free space when this share of it belongs to deleted objects"`
+	DeadShare   float64       `env:"HANGAR_BLOCKS_COMPACT_SHARE" envDefault:"0.5" desc:"A segment file is compacted when this fraction of it belongs to deleted objects"`
 
-	RepairInterval    time.Duration `env:"HANGAR_BLOCKS_REPAIR_INTERVAL" envDefault:"10m" desc:"How often a node compares its blocks with the other copies and fetches what is missing. It also does so when it starts, after a layout change, and when it is back after writes went on without it"`
+	RepairInterval    time.Duration `env:"HANGAR_BLOCKS_REPAIR_INTERVAL" envDefault:"10m" desc:"How often a node compares its blocks with the other replicas and fetches the missing ones. It also does so when it starts, after a layout change, and after it has missed writes"`
 	RepairConcurrency int           `env:"HANGAR_BLOCKS_REPAIR_CONCURRENCY" envDefault:"4" desc:"How many blocks are fetched at once to repair or fill this node"`
 
-	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Time of day, on the clock of the machine, at which the work begins that comes daily or less often, such as scrubs. Disks that nobody uses sleep for the rest of the day. off: at any time"`
+	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Local time of day at which daily and less frequent maintenance starts, such as scrubs, so that idle disks can spin down for the rest of the day. off: at any time"`
 }
 
 // indexReserve is the part of the reserve that the index leaves: less than

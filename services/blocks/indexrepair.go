@@ -32,7 +32,7 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 	}
 	s.deps.Telemetry.Health.Warn(service+" index", func() (all []string) {
 		for _, d := range idx.Damage() {
-			all = append(all, "the index of blocks is being mended: "+d.String())
+			all = append(all, "the block index is being repaired: "+d.String())
 		}
 		return all
 	})

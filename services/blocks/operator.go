@@ -74,7 +74,7 @@ func (o *operator) Repair(_ context.Context, r nodeapi.Repair) error {
 // Snapshot implements nodeapi.Operator. What a block node knows besides the
 // blocks it can learn again: from its replicas.
 func (o *operator) Snapshot(context.Context) error {
-	return fault.New(fault.NotImplemented, "the block service keeps no metadata of objects")
+	return fault.New(fault.NotImplemented, "the block service stores no object metadata")
 }
 
 // BlockErrors implements nodeapi.BlockOperator.
@@ -239,7 +239,7 @@ func (o *operator) lost(ctx context.Context, h object.Hash) (needed bool, err er
 				o.repair.network.Recycle(b.Data)
 				return true, fault.New(fault.Conflict, "block %s is not lost: node %s can read it", h, n)
 			case !fault.Is(err, fault.NotFound) && !fault.Is(err, fault.Corrupt):
-				return true, fault.Wrap(fault.Unavailable, err, "whether node %s can read block %s is not known: take it out of the layout first if it is gone for good", n, h)
+				return true, fault.Wrap(fault.Unavailable, err, "cannot check whether node %s can read block %s: if the node is permanently lost, remove it from the layout first", n, h)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // ProcessConfig is everything that a node of its own reads from the
 // environment.
 type ProcessConfig struct {
-	DataDir string `env:"HANGAR_DATA_DIR,required" desc:"Directory for everything that this node stores, its identity included"`
+	DataDir string `env:"HANGAR_DATA_DIR,required" desc:"Data directory of this node, which also holds its identity"`
 	Direct  Direct
 	Blocks  Config
 	Process process.Config
@@ -27,7 +27,7 @@ type ProcessConfig struct {
 // Direct says how blocks reach this node past NATS.
 type Direct struct {
 	Addr     string `env:"HANGAR_BLOCKS_ADDR" desc:"Address for direct connections of other processes. Empty: any free port, at the address from which this node reaches NATS. off: blocks travel over NATS"`
-	Announce string `env:"HANGAR_BLOCKS_ANNOUNCE" desc:"Where other processes find that address if a router translates it: host:port, comma separated"`
+	Announce string `env:"HANGAR_BLOCKS_ANNOUNCE" desc:"Addresses advertised for direct connections, for NAT: host:port, comma separated"`
 }
 
 // Validate implements config.Validator.

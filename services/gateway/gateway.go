@@ -55,46 +55,46 @@ import (
 type Config struct {
 	S3Addr         string          `env:"HANGAR_S3_ADDR" envDefault:":3900" desc:"Address of the S3 API"`
 	RootDomain     string          `env:"HANGAR_S3_ROOT_DOMAIN" desc:"Domain whose subdomains are buckets, such as .s3.example.org; empty allows path-style requests only"`
-	SignatureV2    bool            `env:"HANGAR_S3_SIGNATURE_V2" envDefault:"true" desc:"Accept S3 requests and links signed by AWS Signature Version 2, as many older programs make them"`
+	SignatureV2    bool            `env:"HANGAR_S3_SIGNATURE_V2" envDefault:"true" desc:"Accept S3 requests and presigned URLs with AWS Signature Version 2, which many older clients use"`
 	Encrypted      bool            `env:"HANGAR_S3_DISKS_ENCRYPTED" envDefault:"false" desc:"Set this if all disks of the cluster are encrypted: S3 clients may then ask for x-amz-server-side-encryption: AES256, which is refused otherwise"`
-	ACLs           bool            `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Let access control lists, such as public-read, count in all buckets that are made from now on. Set it on gateways and admin processes"`
-	IgnoreACLs     bool            `env:"HANGAR_S3_IGNORE_ACLS" envDefault:"false" desc:"Accept access control lists, such as public-read, in all buckets that S3 clients make from now on, but let nobody in by them, as MinIO does. HANGAR_S3_ACLS wins"`
+	ACLs           bool            `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Enable access control lists, such as public-read, in new buckets. Set it on gateways and admin processes"`
+	IgnoreACLs     bool            `env:"HANGAR_S3_IGNORE_ACLS" envDefault:"false" desc:"Accept but ignore access control lists, such as public-read, in new buckets that S3 clients create, as MinIO does. HANGAR_S3_ACLS takes precedence"`
 	Lenient        bool            `env:"HANGAR_S3_LENIENT" envDefault:"false" desc:"Accept harmless mistakes that MinIO accepts and AWS refuses, such as an empty PUT without Content-Length, or policy elements in lower case"`
-	CORSOrigins    []string        `env:"HANGAR_S3_CORS_ORIGINS" desc:"Origins of web pages that may use buckets without CORS rules of their own, comma separated, such as https://app.example.org; * is any. Pages need signed requests or links all the same"`
-	MinIOHealth    bool            `env:"HANGAR_S3_MINIO_HEALTH" envDefault:"false" desc:"Answer /minio/health/live, /minio/health/ready and /minio/health/cluster on the S3 API without a signature, as MinIO does"`
-	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Answer /minio/v2/metrics/cluster, /node and /bucket on the S3 API, with the names that dashboards for MinIO ask for: public for everybody, jwt for who has a token of mc admin prometheus generate, empty for nobody"`
-	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Answer mc admin on the S3 API, as MinIO does, for the owner's access key and users with the policy consoleAdmin. A bucket called minio loses what begins with admin/"`
-	ConsolePort    string          `env:"HANGAR_S3_CONSOLE_PORT" desc:"Port of the console, to which browsers are sent that open the address of the S3 API; empty: they get S3's answer"`
-	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"URL to which such browsers are sent in place of that port, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed"`
+	CORSOrigins    []string        `env:"HANGAR_S3_CORS_ORIGINS" desc:"Origins of web pages that may use buckets without CORS rules of their own, comma separated, such as https://app.example.org; * is any. Requests must still be signed or presigned"`
+	MinIOHealth    bool            `env:"HANGAR_S3_MINIO_HEALTH" envDefault:"false" desc:"Serve /minio/health/live, /minio/health/ready and /minio/health/cluster on the S3 API without a signature, as MinIO does"`
+	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Serve /minio/v2/metrics/cluster, /node and /bucket on the S3 API, with MinIO's metric names. public: without authentication; jwt: with a token from mc admin prometheus generate; empty: disabled"`
+	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Serve mc admin on the S3 API, as MinIO does, for the root user and users with the policy consoleAdmin. In a bucket named minio, keys that begin with admin/ become unreachable"`
+	ConsolePort    string          `env:"HANGAR_S3_CONSOLE_PORT" desc:"Port of the console, to which browsers that open the S3 address are redirected; empty: no redirect"`
+	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"Redirect URL to use instead of HANGAR_S3_CONSOLE_PORT, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed"`
 	TLSCert        string          `env:"HANGAR_TLS_CERT" desc:"File with the certificate of the S3 and the K2V API; empty serves plain HTTP"`
-	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the key of that certificate"`
-	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Requests of one access key served at once, in addition to six times as many downloads; more are answered with SlowDown. A third more is kept for other keys"`
-	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stall, neither sending nor reading a byte, before its request is ended"`
-	Grace          time.Duration   `env:"HANGAR_S3_GRACE" envDefault:"20s" desc:"How long a gateway that stops waits for its running requests"`
+	TLSKey         string          `env:"HANGAR_TLS_KEY" desc:"File with the private key of that certificate"`
+	MaxRequests    int             `env:"HANGAR_S3_MAX_REQUESTS" envDefault:"512" desc:"Maximum concurrent requests per access key, plus six times as many downloads; further requests get SlowDown. An additional third is reserved for other keys"`
+	StallTimeout   time.Duration   `env:"HANGAR_S3_STALL_TIMEOUT" envDefault:"60s" desc:"How long a client may stall, neither sending nor reading a byte, before its request is aborted"`
+	Grace          time.Duration   `env:"HANGAR_S3_GRACE" envDefault:"20s" desc:"How long a gateway waits for running requests at shutdown"`
 	Drain          time.Duration   `env:"HANGAR_S3_DRAIN" envDefault:"0s" desc:"How long a gateway that is shutting down continues to serve while /health already fails, so that load balancers send new requests elsewhere"`
 	InlineBytes    config.Bytes    `env:"HANGAR_INLINE_BYTES" envDefault:"32768" desc:"Largest object in bytes that is stored with its metadata instead of in blocks; 1024 at most while the layout has a witness"`
-	BlockBytes     config.Bytes    `env:"HANGAR_BLOCK_BYTES" envDefault:"1048576" desc:"Size in bytes of the blocks that larger objects are cut into"`
+	BlockBytes     config.Bytes    `env:"HANGAR_BLOCK_BYTES" envDefault:"1048576" desc:"Size in bytes of the blocks that larger objects are split into"`
 	WriteMemory    config.Bytes    `env:"HANGAR_WRITE_MEMORY" envDefault:"67108864" desc:"Memory for data that is being written to block nodes, in bytes or as 64MiB"`
 	TraceNames     bool            `env:"HANGAR_TRACE_NAMES" envDefault:"false" desc:"Include the names of buckets and keys in traces. Everybody who can read the traces then sees them"`
 	K2VAddr        string          `env:"HANGAR_K2V_ADDR" envDefault:":3904" empty:"true" desc:"Address of the K2V API; empty turns it off"`
-	K2VRequests    int             `env:"HANGAR_K2V_MAX_REQUESTS" envDefault:"512" desc:"K2V requests of one access key served at once, waiting polls not counted; more are answered with SlowDown. A third more is kept for other keys"`
-	K2VPolls       int             `env:"HANGAR_K2V_MAX_POLLS" envDefault:"16384" desc:"K2V polls of one access key that may wait at once; more are answered with SlowDown. A third more is kept for other keys"`
+	K2VRequests    int             `env:"HANGAR_K2V_MAX_REQUESTS" envDefault:"512" desc:"Maximum concurrent K2V requests per access key, excluding waiting polls; further requests get SlowDown. An additional third is reserved for other keys"`
+	K2VPolls       int             `env:"HANGAR_K2V_MAX_POLLS" envDefault:"16384" desc:"Maximum waiting K2V polls per access key; further polls get SlowDown. An additional third is reserved for other keys"`
 	WebAddr        string          `env:"HANGAR_WEB_ADDR" envDefault:":3902" empty:"true" desc:"Address of static websites; empty turns them off"`
-	WebRootDomain  string          `env:"HANGAR_WEB_ROOT_DOMAIN" desc:"Domain whose subdomains are buckets that are sites, such as .web.example.org; any other host is a bucket of that name"`
-	TrustedProxies config.Networks `env:"HANGAR_TRUSTED_PROXIES" desc:"Addresses and ranges of your proxies, comma separated. Policies then judge the client that a proxy names (X-Forwarded-For, X-Forwarded-Proto) instead of the proxy"`
-	ProxyTLS       string          `env:"HANGAR_PROXY_TLS_HEADER" desc:"Header in which these proxies say which version of TLS a client speaks, for policies with s3:TlsVersion. They have to replace what a client sends there"`
-	BehindTLS      bool            `env:"HANGAR_BEHIND_TLS" envDefault:"false" desc:"Clients reach the S3 and the K2V API by TLS alone, which something in front of them ends: accept over plain HTTP what needs a secure connection (SSE-C)"`
+	WebRootDomain  string          `env:"HANGAR_WEB_ROOT_DOMAIN" desc:"Root domain of bucket websites, such as .web.example.org; any other host name selects the bucket with that name"`
+	TrustedProxies config.Networks `env:"HANGAR_TRUSTED_PROXIES" desc:"Addresses and ranges of your proxies, comma separated. Policies then use the client address and protocol from X-Forwarded-For and X-Forwarded-Proto"`
+	ProxyTLS       string          `env:"HANGAR_PROXY_TLS_HEADER" desc:"Header in which trusted proxies report the client's TLS version, for policies with s3:TlsVersion. The proxies must overwrite any value that a client sends"`
+	BehindTLS      bool            `env:"HANGAR_BEHIND_TLS" envDefault:"false" desc:"Set this if a proxy terminates TLS for all S3 and K2V clients. Requests that need a secure connection (SSE-C) are then accepted over plain HTTP"`
 	OIDCIssuer     string          `env:"HANGAR_OIDC_ISSUER" desc:"Address of an OpenID Connect provider whose users get temporary credentials (AssumeRoleWithWebIdentity)"`
 	OIDCClient     string          `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
-	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose rights a user gets"`
-	AuditRequests  trail.Audited   `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Requests of clients that the audit log records: off, writes (those that may change something) or all"`
-	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that take the audit log, comma separated. Set it on gateways and admin processes"`
-	BucketLogAfter time.Duration   `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway gathers the lines of a bucket's log for one log object, from 1s to 1h. A crash loses these lines"`
+	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets"`
+	AuditRequests  trail.Audited   `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Client requests to record in the audit log: off, writes or all"`
+	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that receive the audit log, comma separated. Set it on gateways and admin processes"`
+	BucketLogAfter time.Duration   `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway buffers a bucket's access log before it writes a log object, from 1s to 1h. A crash loses the buffered lines"`
 	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"67108864" desc:"Memory for data that is read ahead from block nodes, in bytes or as 64MiB"`
 	SpoolDir       string          `env:"HANGAR_SPOOL_DIR" desc:"Directory for encrypted temporary files that hold one block for each slow client while memory is scarce; empty: the data directory of hangar server, or else the temporary directory of the system"`
 
 	RequestsOnly bool        `env:"HANGAR_GATEWAY_REQUESTS_ONLY" envDefault:"false" desc:"Serve requests only, and leave bucket replication, re-encryption and the daily sweep to other gateways. At least one gateway must run without this"`
-	Window       work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Time of day, on the clock of the machine, at which the work begins that comes daily or less often, such as scrubs. Disks that nobody uses sleep for the rest of the day. off: at any time"`
+	Window       work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Local time of day at which daily and less frequent maintenance starts, such as scrubs, so that idle disks can spin down for the rest of the day. off: at any time"`
 
 	ACME         acmecert.Config
 	ACMEHTTPAddr string `env:"HANGAR_ACME_HTTP_ADDR" envDefault:":80" empty:"true" desc:"Address that answers HTTP challenges while HANGAR_TLS_DOMAIN is set; empty: port 443 of the domain must lead to S3 or websites"`
@@ -121,7 +121,7 @@ func (c *Config) Validate() error {
 	case c.Grace < 0:
 		return errors.New("HANGAR_S3_GRACE must not be less than 0s")
 	case c.OIDCIssuer != "" && c.OIDCClient == "":
-		return errors.New("HANGAR_OIDC_ISSUER needs HANGAR_OIDC_CLIENT_ID: tokens for others are not accepted")
+		return errors.New("HANGAR_OIDC_ISSUER needs HANGAR_OIDC_CLIENT_ID: tokens for other clients are not accepted")
 	case c.Drain < 0 || c.Drain > maxDrain:
 		return fmt.Errorf("HANGAR_S3_DRAIN must be between 0s and %s", maxDrain)
 	case c.BlockBytes < 64<<10 || c.BlockBytes > blockapi.MaxBlockBytes:
@@ -266,7 +266,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		if err := g.startWorkers(group, copies, store); err != nil {
 			return errors.Join(err, ln.Close())
 		}
-		group.Go("who watches buckets", g.watch.Run)
+		group.Go("bucket watchers", g.watch.Run)
 		if err := g.startRequestLogs(group, api, seen); err != nil {
 			return errors.Join(err, ln.Close())
 		}
@@ -386,7 +386,7 @@ func (g *Gateway) replicas() error {
 
 // encryption refuses keys of clients while some process would take ciphertext for content.
 func (g *Gateway) encryption() error {
-	return g.deps.View().Cluster.Require(feature.ClientKeys, "Encryption with a key of the client (SSE-C)")
+	return g.deps.View().Cluster.Require(feature.ClientKeys, "Encryption with a customer-provided key (SSE-C)")
 }
 
 // retention is what a new version gets that does not ask for another.
@@ -442,7 +442,7 @@ func (g *Gateway) listen(ctx context.Context) (ln net.Listener, conf *tls.Config
 func (g *Gateway) Drain(ctx context.Context) error {
 	g.deps.Telemetry.Health.Register("s3", func(context.Context) error { return errors.New("about to stop") })
 	if g.cfg.Drain > 0 {
-		g.deps.Telemetry.Logger.InfoContext(ctx, "about to stop: load balancers turn away", "for", g.cfg.Drain)
+		g.deps.Telemetry.Logger.InfoContext(ctx, "about to stop: draining traffic from load balancers", "for", g.cfg.Drain)
 	}
 	return patience.Sleep(ctx, g.cfg.Drain)
 }

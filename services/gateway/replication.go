@@ -27,7 +27,7 @@ type replicationMetrics struct{ *replicator.Replicator }
 var (
 	descCopied   = replicationDesc("copied_versions_total", "Versions that this process has copied to the target.")
 	descSent     = replicationDesc("sent_bytes_total", "Bytes of content that this process has sent to the target, repetitions included.")
-	descFailures = replicationDesc("failures_total", "Attempts of this process to reach the target, or to copy a version, that came to nothing.")
+	descFailures = replicationDesc("failures_total", "Failed attempts of this process to reach the target or to copy a version.")
 )
 
 func replicationDesc(name, help string) *prometheus.Desc {

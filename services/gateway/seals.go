@@ -24,7 +24,7 @@ func (g *Gateway) unsealed() error {
 	if !g.keys().Seals() {
 		return s3.ErrKeyless
 	}
-	return g.deps.View().Cluster.Require(feature.Seals, "Encryption with a key of Hangar (SSE-S3)")
+	return g.deps.View().Cluster.Require(feature.Seals, "Server-side encryption (SSE-S3)")
 }
 
 // sealing reports whether every process supports encryption at rest.

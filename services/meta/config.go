@@ -16,18 +16,18 @@ type Config struct {
 	Disks int
 
 	Sync        bool          `env:"HANGAR_META_SYNC" envDefault:"true" desc:"Sync every write of metadata to the disk before it is acknowledged. false is faster, but loses the last writes if the power fails"`
-	MemTableMiB int64         `env:"HANGAR_META_MEMTABLE_MIB" envDefault:"8" desc:"Size of a database table in memory, of which there are up to three. With larger ones, data is rewritten on the disk less often"`
-	CacheMiB    int64         `env:"HANGAR_META_CACHE_MIB" envDefault:"32" desc:"Memory that caches what is read from the disk"`
+	MemTableMiB int64         `env:"HANGAR_META_MEMTABLE_MIB" envDefault:"8" desc:"Size of a memtable, of which there are up to three. Larger memtables reduce write amplification"`
+	CacheMiB    int64         `env:"HANGAR_META_CACHE_MIB" envDefault:"32" desc:"Size of the read cache"`
 	ReserveMiB  int64         `env:"HANGAR_META_RESERVE_MIB" envDefault:"512" desc:"Free disk space below which writes are refused. Objects can be deleted until about a quarter of it is left, and half of it may be used to free space"`
 	SegmentMiB  int64         `env:"HANGAR_META_SEGMENT_MIB" envDefault:"256" desc:"Size of the files that the contents of small objects and long lists of blocks are appended to"`
-	DeadShare   float64       `env:"HANGAR_META_COMPACT_SHARE" envDefault:"0.5" desc:"Such a file is rewritten to free space when this share of it belongs to deleted objects"`
-	Repair      time.Duration `env:"HANGAR_META_REPAIR_INTERVAL" envDefault:"10m" desc:"How often a node compares its metadata with the other copies and repairs differences. It also does so when it starts, when another node returns, and after a layout change"`
-	Grace       time.Duration `env:"HANGAR_META_TOMBSTONE_GRACE" envDefault:"1h" desc:"How long a node remembers at least that a row was deleted"`
+	DeadShare   float64       `env:"HANGAR_META_COMPACT_SHARE" envDefault:"0.5" desc:"A segment file is compacted when this fraction of it belongs to deleted objects"`
+	Repair      time.Duration `env:"HANGAR_META_REPAIR_INTERVAL" envDefault:"10m" desc:"How often a node compares its metadata with the other replicas and repairs differences. It also does so when it starts, when another node returns, and after a layout change"`
+	Grace       time.Duration `env:"HANGAR_META_TOMBSTONE_GRACE" envDefault:"1h" desc:"Minimum time that the tombstone of a deleted row is kept"`
 
-	SnapshotInterval time.Duration `env:"HANGAR_META_SNAPSHOT_INTERVAL" envDefault:"0s" desc:"How often a snapshot of the metadata is made. The newest two are kept. 0s: only when you ask for one"`
-	SnapshotDir      string        `env:"HANGAR_META_SNAPSHOT_DIR" desc:"Directory for snapshots; empty: the folder snapshots in the data directory, where they take little space"`
+	SnapshotInterval time.Duration `env:"HANGAR_META_SNAPSHOT_INTERVAL" envDefault:"0s" desc:"Interval between metadata snapshots. The newest two are kept. 0s: only on request"`
+	SnapshotDir      string        `env:"HANGAR_META_SNAPSHOT_DIR" desc:"Directory for snapshots; empty: snapshots/ in the data directory, where they take little space"`
 
-	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Time of day, on the clock of the machine, at which the work begins that comes daily or less often, such as scrubs. Disks that nobody uses sleep for the rest of the day. off: at any time"`
+	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Local time of day at which daily and less frequent maintenance starts, such as scrubs, so that idle disks can spin down for the rest of the day. off: at any time"`
 }
 
 // rowsReserve is the part of the reserve that the rows leave: less than the

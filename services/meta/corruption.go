@@ -117,8 +117,8 @@ func (m *corruptionRepairer) warnings() []string {
 	if len(files) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("rows cannot be read: %s was damaged. Other nodes bring them back, if any has them; "+
-		"else restore a snapshot or a backup, or give them up: hangar worker set %s %s",
+	return []string{fmt.Sprintf("rows cannot be read: %s was damaged. They are restored from other nodes, if any has them; "+
+		"otherwise restore a snapshot or a backup, or accept the loss: hangar worker set %s %s",
 		strings.Join(files, ", "), giveUpVariable, last.Add(time.Second).UTC().Format(time.RFC3339))}
 }
 

@@ -41,7 +41,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 	}
 	return n.set.Task(work.TaskOptions{
 		WorkerOptions: work.WorkerOptions{Name: "expiry", Tranquility: restful, Notes: func() []string {
-			return []string{fmt.Sprintf("since the start: %d objects looked at, %d of them expired or lost old versions, %d are locked",
+			return []string{fmt.Sprintf("since the start: %d objects checked, %d of them expired or lost old versions, %d are locked",
 				e.Examined.Load(), e.Expired.Load(), e.Locked.Load())}
 		}},
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
@@ -52,7 +52,7 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			if end && clock != nil {
 				clock.Save() // daily, while the disk is awake anyway
 			}
-			return work.Step{Cursor: next, Progress: fmt.Sprintf("%d objects looked at since the start", e.Examined.Load()), Done: end}, err
+			return work.Step{Cursor: next, Progress: fmt.Sprintf("%d objects checked since the start", e.Examined.Load()), Done: end}, err
 		},
 		Interval: work.Daily, Prompt: true,
 	})

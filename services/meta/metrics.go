@@ -31,16 +31,16 @@ func newMetrics(registry prometheus.Registerer, rows *table.Table, writer *kv.Co
 	m.counter("updates_total", "Requests that were committed.", stats.Updates.Load)
 	m.counter("commits_total", "Commits, each of a group of requests.", stats.Commits.Load)
 	m.counter("commit_failures_total", "Commits that failed, with every request in them.", stats.Failures.Load)
-	m.counter("forgotten_rows_total", "Old delete markers that were dropped.", old.Forgotten)
+	m.counter("forgotten_rows_total", "Tombstones that were collected.", old.Forgotten)
 	m.repair(repair.Stats())
 	c := large.Counters()
 	m.counter("corrupt_bodies_total", "Reads of bodies whose checksum was wrong.", c.CorruptReads.Load)
 	m.counter("compacted_segments_total", "Segments of bodies that compaction removed.", c.SegmentsRemoved.Load)
 	m.counter("compacted_bytes_total", "Bytes of bodies that compaction moved.", c.BytesMoved.Load)
 	m.gauge("commit_queue_length", "Requests that wait for the next commit.", func() float64 { return float64(writer.Queued()) })
-	m.gauge("used_bytes", "Space that the rows and their bodies take.", func() float64 { return float64(rows.DiskBytes()) })
+	m.gauge("used_bytes", "Disk space used by rows and their bodies.", func() float64 { return float64(rows.DiskBytes()) })
 	m.gauge("epoch", "Layout epoch that this node has adopted.", func() float64 { return float64(rows.Epoch()) })
-	m.gauge("writable", "1 while writes are taken, 0 when the disk is full or failing.", func() float64 {
+	m.gauge("writable", "1 while writes are accepted, 0 when the disk is full or failing.", func() float64 {
 		if rows.Writable() != nil {
 			return 0
 		}
@@ -78,9 +78,9 @@ func (m *metrics) disk(s *Service, store *journal.Store) {
 	}
 	m.gauge("commit_broken", "1 if a commit failed and this node accepts no writes until it is restarted, else 0.",
 		func() float64 { return is(store.Failed()) })
-	m.gauge("disk_failing", "1 while the disk takes no writes, is full down to the reserve or stalls, else 0.",
+	m.gauge("disk_failing", "1 while the disk is full, failing or stalled, else 0.",
 		func() float64 { return is(s.Failing()) })
-	m.gauge("disk_probe_seconds", "Time that the last small test write took with its sync, or that the present one has taken so far.",
+	m.gauge("disk_probe_seconds", "Duration of the last test write and its sync, or of the running one so far.",
 		func() float64 { return s.disk.Took().Seconds() })
 	m.counter("disk_probe_failures_total", "Small test writes to the disk that failed.", s.disk.Failures)
 	space := func(pick func(nodeapi.Disk) int64) func() float64 {
@@ -104,14 +104,14 @@ func (m *metrics) disk(s *Service, store *journal.Store) {
 func newSyncs() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "hangar", Subsystem: "meta", Name: "sync_duration_seconds",
-		Help:    "Time that syncing the journal and the bodies to the disk took.",
+		Help:    "Duration of journal and body syncs.",
 		Buckets: prometheus.ExponentialBuckets(0.0001, 2.5, 12),
 	})
 }
 
 func (m *metrics) repair(s *antientropy.Stats) {
 	m.counter("repair_rounds_total", "Complete comparisons of rows with another node.", s.Rounds.Load)
-	m.counter("repair_failed_rounds_total", "Comparisons with another node that did not reach their end.", s.Failures.Load)
+	m.counter("repair_failed_rounds_total", "Comparisons with another node that did not finish.", s.Failures.Load)
 	m.counter("repair_compared_rows_total", "Rows of parts that differed, compared one by one.", s.Compared.Load)
 	m.counter("repair_rows_total", "Rows that were written to a node that lacked them.", s.Repaired.Load)
 	m.counter("repair_failed_rows_total", "Rows that differ and could not be repaired.", s.Unrepaired.Load)
@@ -137,7 +137,7 @@ func (m *metrics) changes(members *membership.Members, copier *transfer.Worker) 
 
 // damage adds what tells of damaged tables.
 func (m *metrics) damage(store *badgerkv.Store) {
-	m.gauge("lost_ranges", "Stretches of rows that damaged tables held and that are not back from other nodes.",
+	m.gauge("lost_ranges", "Row ranges of corrupt tables that have not been restored from other nodes yet.",
 		func() float64 { return float64(len(store.Damage())) })
 }
 

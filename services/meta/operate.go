@@ -45,7 +45,7 @@ var (
 func (o *operations) Repair(_ context.Context, r nodeapi.Repair) error {
 	task := o.repairs[r.Kind]
 	if task == nil {
-		return fault.New(fault.NotImplemented, "repair %q is none of the metadata service", r.Kind)
+		return fault.New(fault.NotImplemented, "the metadata service has no repair %q", r.Kind)
 	}
 	return task.Start()
 }
@@ -125,7 +125,7 @@ func (w *snapshots) notes() []string {
 	case when.IsZero():
 		return []string{"none yet in " + w.maker.Dir}
 	}
-	return []string{fmt.Sprintf("the newest in %s is of %s", w.maker.Dir, when.Format(time.RFC3339))}
+	return []string{fmt.Sprintf("the newest in %s is from %s", w.maker.Dir, when.Format(time.RFC3339))}
 }
 
 // order has a snapshot made and waits for it.
@@ -207,7 +207,7 @@ func Restore(from, to string, lastCopy bool) (Restored, error) {
 		return about, err
 	}
 	if about.DataFormat > format {
-		return about, fault.New(fault.Invalid, "the snapshot is of format %d, this program knows %d", about.DataFormat, format)
+		return about, fault.New(fault.Invalid, "the snapshot has format %d, but this version supports %d", about.DataFormat, format)
 	}
 	if about.ReplicationFactor > 1 && !lastCopy {
 		return about, fault.New(fault.Precondition,

@@ -118,14 +118,14 @@ func TestRepairs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	awaitWorker(t, o, "repair-tables", "50 rows examined, 0 unreadable, 1 with damaged bodies of which 1 were mended")
+	awaitWorker(t, o, "repair-tables", "50 rows examined, 0 unreadable, 1 with damaged bodies of which 1 were repaired")
 	awaitWorker(t, o, "repair-tables", "last completed")
 	awaitWorker(t, o, "repair-counters", "0 counters corrected")
 	if err := o.Repair(t.Context(), nodeapi.Repair{Kind: nodeapi.RepairTables}); err != nil {
 		t.Fatal(err)
 	}
 	// What is mended is not found again.
-	awaitWorker(t, o, "repair-tables", "100 rows examined, 0 unreadable, 1 with damaged bodies of which 1 were mended")
+	awaitWorker(t, o, "repair-tables", "100 rows examined, 0 unreadable, 1 with damaged bodies of which 1 were repaired")
 }
 
 // TestADamagedStoreIsMended: the repair of tables finds one that was damaged under a

@@ -89,9 +89,9 @@ func costOfAbsence(rows int64, absent object.NodeID) []string {
 	case rows < fewKept:
 		return nil
 	case rows < manyKept:
-		return []string{fmt.Sprintf("%d deleted rows have to be kept while metadata node %s is away; if it is still away when there are %d, remove it: hangar layout remove %s",
+		return []string{fmt.Sprintf("%d tombstones must be kept while metadata node %s is offline; if it is still offline when there are %d, remove it: hangar layout remove %s",
 			rows, absent, manyKept, absent)}
 	}
-	return []string{fmt.Sprintf("%d deleted rows have to be kept while metadata node %s is away, and listings get slow, then fail: bring it back or remove it now: hangar layout remove %s",
+	return []string{fmt.Sprintf("%d tombstones must be kept while metadata node %s is offline, and listings get slow, then fail: bring it back or remove it now: hangar layout remove %s",
 		rows, absent, absent)}
 }

@@ -16,7 +16,7 @@ import (
 // ProcessConfig is everything that a metadata node of its own reads from the
 // environment.
 type ProcessConfig struct {
-	DataDir string `env:"HANGAR_DATA_DIR,required" desc:"Directory for everything that this node stores, its identity included"`
+	DataDir string `env:"HANGAR_DATA_DIR,required" desc:"Data directory of this node, which also holds its identity"`
 	Direct  Direct
 	Meta    Config
 	Process process.Config
@@ -25,7 +25,7 @@ type ProcessConfig struct {
 // Direct says how requests about rows reach this node past NATS.
 type Direct struct {
 	Addr     string `env:"HANGAR_META_ADDR" desc:"Address for direct connections of other processes. Empty: any free port, at the address from which this node reaches NATS. off: all requests travel over NATS"`
-	Announce string `env:"HANGAR_META_ANNOUNCE" desc:"Where other processes find that address if a router translates it: host:port, comma separated"`
+	Announce string `env:"HANGAR_META_ANNOUNCE" desc:"Addresses advertised for direct connections, for NAT: host:port, comma separated"`
 }
 
 // Validate implements config.Validator.

@@ -44,7 +44,7 @@ type tables struct {
 }
 
 func (r *tables) notes() []string {
-	notes := []string{fmt.Sprintf("since the start: %d rows examined, %d unreadable, %d with damaged bodies of which %d were mended, %d digests corrected",
+	notes := []string{fmt.Sprintf("since the start: %d rows examined, %d unreadable, %d with damaged bodies of which %d were repaired, %d digests corrected",
 		r.looked.Load(), r.unreadable.Load(), r.damaged.Load(), r.mended.Load(), r.corrected.Load())}
 	if n := r.ruined.Load(); n > 0 {
 		notes = append(notes, fmt.Sprintf("the store was found damaged by %d runs: see the log", n))
@@ -64,7 +64,7 @@ func (r *tables) step(ctx context.Context, cursor []byte) (work.Step, error) {
 	case verifyStore:
 		err := r.store.Verify(ctx, r.task.Rest)
 		if lost := r.store.Damage(); err == nil && len(lost) > 0 {
-			err = fault.New(fault.Corrupt, "%s, and it is not back", lost[0])
+			err = fault.New(fault.Corrupt, "%s, and it has not been restored", lost[0])
 		}
 		switch {
 		case fault.Is(err, fault.Corrupt):
@@ -105,13 +105,13 @@ func (r *tables) examine(ctx context.Context, at []byte) (work.Step, error) {
 		err := r.mend(limited, key)
 		cancel()
 		if err != nil {
-			r.log.ErrorContext(ctx, "a row whose body is damaged is not mended", "table", key.Table, "bucket", key.Bucket, "error", err)
+			r.log.ErrorContext(ctx, "cannot repair a row with a corrupt body", "table", key.Table, "bucket", key.Bucket, "error", err)
 			continue
 		}
 		r.mended.Add(1)
 	}
 	if found.End {
-		return work.Step{Cursor: []byte{recountDigests}, Progress: "adding digests up"}, nil
+		return work.Step{Cursor: []byte{recountDigests}, Progress: "recomputing digests"}, nil
 	}
 	return work.Step{
 		Cursor:   append([]byte{examineRows}, found.Next...),

@@ -19,7 +19,7 @@ const refillTimeout = time.Minute
 
 // These errors explain why a node's rows cannot be rebuilt from the other nodes.
 var (
-	ErrTooFewCopies  = errors.New("the other metadata nodes are no majority without this one")
+	ErrTooFewCopies  = errors.New("the other metadata nodes do not form a majority without this one")
 	ErrOthersOffline = errors.New("too few of the other metadata nodes answer")
 )
 
@@ -34,7 +34,7 @@ func NeedsRefill(err error) bool {
 // new node, which replaces the old node in the layout and votes once it has received the rows.
 // Errors: ErrTooFewCopies, ErrOthersOffline.
 func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.Mirror, log *slog.Logger, why error) error {
-	log.WarnContext(ctx, "this node does not serve with the rows that it has; it begins anew if others hold them all", "why", why)
+	log.WarnContext(ctx, "this node refuses to serve its outdated rows; it restarts empty if other nodes hold them all", "why", why)
 	wait, cancel := context.WithTimeout(ctx, refillTimeout)
 	defer cancel()
 	switch err := process.AwaitOthers(wait, conn, m, conn.Node()); {
@@ -45,7 +45,7 @@ func PrepareRefill(ctx context.Context, dir string, conn *rpc.Conn, m *control.M
 	}
 	aside, err := datadir.SetAside(dir, conn.Node(), rowsDir, bodiesDir, incarnationFile)
 	if err == nil {
-		log.WarnContext(ctx, "this node begins anew, and the others fill it: keep its former rows until the layout change has finished and hangar health reports no problem", "kept", aside)
+		log.WarnContext(ctx, "this node restarts empty, and the others refill it: keep its former rows until the layout change has finished and hangar health reports no problem", "kept", aside)
 	}
 	return err
 }
@@ -68,6 +68,6 @@ func WithOverride(dir string, err error) error {
 	if f, ok := e.error.(*fault.Error); ok { //nolint:errorlint // only an unwrapped fault has the whole text in Msg
 		what = f.Msg
 	}
-	return fault.New(fault.KindOf(err), "%s. Put the newest copy back. If no copy and no other node has newer rows, say so with `echo restored > %s`: see docs/operations/recovery.md",
+	return fault.New(fault.KindOf(err), "%s. Put the newest copy back. If no copy and no other node has newer rows, confirm that with `echo restored > %s`: see docs/operations/recovery.md",
 		what, datadir.AgeFileIn(filepath.Join(dir, rowsDir)))
 }

@@ -93,7 +93,7 @@ func (c *cluster) oldRowsEverywhere() {
 	p := harness.Run(c.t, devEnv(), harness.Bin(c.t, "hangar"), devArgs(c.dir)...)
 	c.t.Cleanup(p.Stop)
 	for _, name := range nodes {
-		c.awaitLog(c.t, name, "say so with")
+		c.awaitLog(c.t, name, "confirm that with")
 	}
 	if out := p.Output(); strings.Contains(out, "Ctrl-C stops it") {
 		c.t.Errorf("it serves old rows:\n%s", out)
@@ -170,7 +170,7 @@ func (c *cluster) lostRows() {
 // synced its database, the node does not need the lost records and serves normally. In that case
 // the test tries again.
 func (c *cluster) tornCopy() {
-	const words = "this node does not serve with the rows that it has"
+	const words = "this node refuses to serve its outdated rows"
 	log := filepath.Join(c.dir, "meta-3.log")
 	said := func() int {
 		b, err := os.ReadFile(log)

@@ -84,7 +84,7 @@ func (m *machines) twoMachines() {
 		must(m.t, m.Start(name))
 	}
 	poll(m.t, func() error {
-		if logs := m.Logs(); strings.Count(logs, "this node does not serve with the rows that it has") < len(old) {
+		if logs := m.Logs(); strings.Count(logs, "this node refuses to serve its outdated rows") < len(old) {
 			return errors.New("not every old node says that it does not serve:\n" + logs)
 		}
 		return nil

@@ -54,7 +54,7 @@ func TestConsoleJobs(t *testing.T) {
 	job := func(name, result string, steps ...string) {
 		t.Helper()
 		p.script(`location.hash = '#/plan'`) // leaving the overview makes it render again
-		p.shows("What this assumes")
+		p.shows("Assumptions")
 		p.script(`location.hash = '#/overview'`)
 		for _, step := range steps {
 			quoted, err := json.Marshal(step)

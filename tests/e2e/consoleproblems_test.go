@@ -16,5 +16,5 @@ func TestConsoleOnAFullDisk(t *testing.T) {
 	p.shows("Read-only: writes are refused")
 	p.shows("Next step: Free space")
 	p.script(`(await import('/console/upload.js')).upload('` + harness.Bucket + `', '', [{ file: new File([new Uint8Array(1 << 20)], 'a'), path: 'a' }])`)
-	p.shows("a: The storage takes no writes: it is full")
+	p.shows("a: The storage refuses writes: it is full")
 }

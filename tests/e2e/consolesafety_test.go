@@ -12,7 +12,7 @@ func TestConsoleSaysWhatWouldBeSafer(t *testing.T) {
 	p.shows("can be used")
 	p.shows("One copy on one machine")
 	p.script(`location.hash = '#/plan'`)
-	p.shows("of files fit in")
+	p.shows("TB usable")
 	p.script(`const disks = document.querySelector('input.large'); disks.value = 'home:4, parents:4'; disks.dispatchEvent(new Event('input'))`)
-	p.shows("With a witness, a small machine in another place: any one machine")
+	p.shows("With a witness, a small machine in another zone: any one machine")
 }

@@ -34,8 +34,8 @@ func refusesWrongTargets(t *testing.T, from, to *side) {
 		{aws.Credentials{}, good, "set AWS_ACCESS_KEY_ID"},
 		{aws.Credentials{AccessKeyID: key.AccessKeyID, SecretAccessKey: "not-the-secret"}, good, "SignatureDoesNotMatch"},
 		{key, to.endpoint() + "/missing", "NoSuchBucket"},
-		{key, to.endpoint(), "is written like"},
-		{key, strings.Replace(good, "://", "://id:not-the-secret@", 1), "without a key in it"},
+		{key, to.endpoint(), "must be a URL such as"},
+		{key, strings.Replace(good, "://", "://id:not-the-secret@", 1), "without credentials"},
 		{key, dead.URL + "/bucket", "cannot be reached"},
 		{key, redirecting.URL + "/bucket", "redirect (307), which is not followed"},
 		{key, from.endpoint() + "/" + from.bucket, "is this bucket itself"},
@@ -187,7 +187,7 @@ func TestConsoleReplicates(t *testing.T) {
 	p.shows("keeps every version")
 	from.agree(to, true, "after the console's order")
 	p.press("End")
-	p.shows("The copies there stay")
+	p.shows("Existing copies are kept")
 	p.press("End")
 	p.shows("The bucket is not copied to another store")
 }

@@ -78,7 +78,7 @@ func TestConsole(t *testing.T) {
 
 	b := consoletest.Open(t)
 	b.SignIn("http://"+first.admin, harness.AdminToken)
-	b.Shows("every copy is where it belongs", "The last backup completed", "Stored")
+	b.Shows("all replicas are in place", "The last backup completed", "Stored")
 	b.Eval(`await until(() => document.querySelectorAll('tbody tr').length >= 3 && !document.querySelector('tbody').innerText.includes('…'));`)
 	if err := os.WriteFile(filepath.Join(dir, "console.png"), b.Screenshot(1280, 680), 0o644); err != nil {
 		t.Fatal(err)

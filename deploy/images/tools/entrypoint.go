@@ -50,7 +50,7 @@ func bitnami(root string) (args []string, err error) {
 		err = cmp.Or(err, os.Setenv("MINIO_ROOT_USER", "minio"))
 		if !anySet("MINIO_ROOT_PASSWORD", "MINIO_SECRET_KEY", "HANGAR_DEFAULT_SECRET_KEY") {
 			err = cmp.Or(err, os.Setenv("MINIO_ROOT_PASSWORD", "miniosecret"))
-			_, _ = os.Stderr.WriteString("User and password are minio and miniosecret, which everybody knows. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.\n") // only a warning
+			_, _ = os.Stderr.WriteString("User and password are minio and miniosecret, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.\n") // only a warning
 		}
 	}
 	return args, err

@@ -35,7 +35,7 @@ func main() {
 	run, ok := tools[name]
 	if !ok {
 		run = func(context.Context, []string, io.Writer) error {
-			return errors.New("start this program by a link that is called curl, mc or docker-entrypoint.sh")
+			return errors.New("run this binary through a symbolic link named curl, mc or docker-entrypoint.sh")
 		}
 	}
 	err := run(ctx, os.Args[1:], os.Stdout)

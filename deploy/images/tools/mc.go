@@ -170,7 +170,7 @@ func setAnonymous(c *mcCall) error {
 		"upload": policy.BucketPolicyWriteOnly, "public": policy.BucketPolicyReadWrite,
 	}[c.args[0]]
 	if !ok {
-		return fmt.Errorf("%q is none of private, download, upload and public", c.args[0])
+		return fmt.Errorf("%q is not one of private, download, upload and public", c.args[0])
 	}
 	t, err := c.target(c.args[1])
 	if err != nil {

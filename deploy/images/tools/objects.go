@@ -75,7 +75,7 @@ func upload(c *mcCall) error {
 		base := filepath.Dir(source)
 		err := filepath.WalkDir(source, func(file string, e fs.DirEntry, err error) error {
 			if err == nil && e.IsDir() && !c.recursive {
-				return fmt.Errorf("%s is a folder: say --recursive", file)
+				return fmt.Errorf("%s is a directory: pass --recursive", file)
 			}
 			if err != nil || e.IsDir() {
 				return err

@@ -32,7 +32,7 @@ var (
 
 // Busy is what clients are told of ErrBucketBusy, with a code that makes them try
 // again: an empty bucket may be filled up to the last moment, and then it stays.
-const Busy = "Somebody is deleting this bucket. Try again to learn whether it stays."
+const Busy = "This bucket is being deleted. Try again later."
 
 // Need is what an operation asks of a key's permission on a bucket.
 type Need uint8
@@ -102,7 +102,7 @@ func (w *Who) standing(v Directory, now time.Time) (s standing, err error) {
 			return s, err
 		}
 		if signer.Parent != w.KeyID {
-			return s, fault.New(fault.Denied, "the key acts as somebody else")
+			return s, fault.New(fault.Denied, "the parent of the key has changed")
 		}
 		s.limit, secret, s.until = signer.Policy, w.Child.Secret, s.key.ValidSecrets(now)[0].Until
 	}
@@ -112,7 +112,7 @@ func (w *Who) standing(v Directory, now time.Time) (s standing, err error) {
 			return s, nil
 		}
 	}
-	return s, fault.New(fault.Denied, "the key has another secret")
+	return s, fault.New(fault.Denied, "the secret of the key has changed")
 }
 
 // Act is one thing that a request does with a bucket, or with something in it.

@@ -197,10 +197,10 @@ func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (cata
 	revision, changed := v.AsOf()
 	if revision < atLeast {
 		if a.from.Await == nil {
-			return 0, fault.New(fault.Unavailable, "this process does not learn of changes of access")
+			return 0, fault.New(fault.Unavailable, "this process is not receiving permission changes")
 		}
 		if err := a.from.Await(ctx, atLeast); err != nil {
-			return 0, fault.Wrap(fault.Unavailable, err, "access was changed, and this process has not heard of it yet")
+			return 0, fault.Wrap(fault.Unavailable, err, "permissions have changed, and this process has not received the change yet")
 		}
 		v = a.from.View()
 		revision, changed = v.AsOf()
@@ -234,7 +234,7 @@ func (a *Admission) check(v Directory) error {
 		return err
 	}
 	if s.generation != a.generation {
-		return fault.New(fault.Denied, "the key has another secret")
+		return fault.New(fault.Denied, "the secret of the key has changed")
 	}
 	for i := range a.grants {
 		if err := a.checkOne(v, s.key, s.limit, &a.grants[i]); err != nil {
@@ -254,7 +254,7 @@ func (a *Admission) checkOne(v Directory, k *catalog.Key, limit *policy.Document
 		return err
 	}
 	if b.ID != g.id {
-		return fault.Wrap(fault.NotFound, ErrNoSuchBucket, "bucket %q is another one", g.ask.Bucket)
+		return fault.Wrap(fault.NotFound, ErrNoSuchBucket, "the name %q now refers to another bucket", g.ask.Bucket)
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func (l *Log) rescue(s *file) error {
 	if file.Device != dir.Device {
 		return fault.New(fault.StorageFull, "%s is on another file system than before: was its disk unmounted? Mount it, and start again", l.dir)
 	}
-	l.opts.Log.Error("a file was removed while it was in use: its content is put back", slog.String("file", s.path))
+	l.opts.Log.Error("a file was removed while it was in use: restoring its content", slog.String("file", s.path))
 	if err := l.opts.SyncDir(filepath.Dir(l.dir)); err != nil { // the directory itself may be new
 		return fault.Wrap(fault.StorageFull, err, "%s was removed", s.path)
 	}

@@ -34,7 +34,7 @@ func scan(s *file, from, size int64, visit func(Entry) error) (end int64, err er
 			return end, fault.Wrap(fault.Corrupt, err, "%s at %d", s.path, end)
 		}
 		if e.End() > size {
-			return end, fault.New(fault.Corrupt, "%s at %d: the record is cut off", s.path, end)
+			return end, fault.New(fault.Corrupt, "%s at %d: the record is truncated", s.path, end)
 		}
 		if err := visit(e); err != nil {
 			return end, err

@@ -10,7 +10,7 @@ import (
 // Writable is nil when Append would find room, else the error it would give.
 func (l *Log) Writable() error {
 	if l.opts.ReadOnly {
-		return fault.New(fault.StorageFull, "%s takes no new blocks", l.dir)
+		return fault.New(fault.StorageFull, "%s accepts no new blocks", l.dir)
 	}
 	return l.room(l.opts.ReserveBytes)
 }

@@ -68,7 +68,7 @@ func (l *Log) Trouble(stall time.Duration) error {
 func (l *Log) Stalled(stall time.Duration) error {
 	if l.vitals.busy.Load() > 0 {
 		if late := time.Since(time.Unix(0, l.vitals.since.Load())); late > stall {
-			return errors.New("a write to " + l.dir + " has not ended for " + late.Round(time.Second).String())
+			return errors.New("a write to " + l.dir + " has not finished for " + late.Round(time.Second).String())
 		}
 	}
 	return nil

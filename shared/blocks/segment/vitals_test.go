@@ -86,7 +86,7 @@ func TestStalled(t *testing.T) {
 		time.Sleep(time.Minute)
 		failing(t, l, "")
 		time.Sleep(time.Second)
-		failing(t, l, "has not ended for 1m1s")
+		failing(t, l, "has not finished for 1m1s")
 		let <- struct{}{}
 		if err := <-synced; err != nil {
 			t.Fatal(err)

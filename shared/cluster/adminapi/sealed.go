@@ -50,7 +50,7 @@ func openMessage(ring *sealkey.Ring, n int, m rpc.Message, purpose string) (pref
 		return nil, m, err
 	}
 	if len(plain) < n+4 || int64(binary.BigEndian.Uint32(plain[n:])) > int64(len(plain)-n-4) {
-		return nil, m, fault.New(fault.Corrupt, "a sealed message is too short")
+		return nil, m, fault.New(fault.Corrupt, "an encrypted message is too short")
 	}
 	end := n + 4 + int(binary.BigEndian.Uint32(plain[n:]))
 	return plain[:n], rpc.Message{Head: plain[n+4 : end], Payload: plain[end:]}, nil

@@ -9,7 +9,7 @@ import (
 // AuditEntries is the answer of ListAuditEntries.
 type AuditEntries struct {
 	Entries []audit.Entry `json:"entries"`
-	Next    string        `json:"next,omitempty" jsonschema:"where to go on; absent at the end. A page may be empty although others follow"`
+	Next    string        `json:"next,omitempty" jsonschema:"pagination cursor; absent after the last page. A page may be empty although others follow"`
 }
 
 // Usage is the answer of GetUsage.
@@ -25,7 +25,7 @@ type UsageRow struct {
 	Start    time.Time `json:"start,omitzero" jsonschema:"the beginning of the hour or the day"`
 	KeyID    string    `json:"accessKeyId,omitempty" jsonschema:"absent for requests without a signature; * for keys that gateways could not tell apart"`
 	KeyName  string    `json:"keyName,omitempty"`
-	BucketID BucketID  `json:"bucketId,omitempty" jsonschema:"absent for requests that are about no bucket"`
+	BucketID BucketID  `json:"bucketId,omitempty" jsonschema:"absent for requests without a bucket"`
 	Bucket   string    `json:"bucket,omitempty" jsonschema:"a name that the bucket has or had"`
 
 	Requests int64 `json:"requests"`
@@ -34,6 +34,6 @@ type UsageRow struct {
 	BytesIn  int64 `json:"bytesIn"`
 	BytesOut int64 `json:"bytesOut"`
 	// StoredBytes and Objects are absent in reports that are grouped by access key.
-	StoredBytes *int64 `json:"storedBytes,omitempty" jsonschema:"at the end of the time: objects, old versions, parts of uploads and items, one copy of each"`
+	StoredBytes *int64 `json:"storedBytes,omitempty" jsonschema:"at the end of the period: objects, old versions, upload parts and K2V items, before replication"`
 	Objects     *int64 `json:"objects,omitempty"`
 }

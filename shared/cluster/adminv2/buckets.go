@@ -32,7 +32,7 @@ type BucketInfo struct {
 	WebsiteAccess                  bool              `json:"websiteAccess"`
 	WebsiteConfig                  *WebsiteConfig    `json:"websiteConfig"`
 	Keys                           []BucketInfoKey   `json:"keys"`
-	PolicyKeys                     []BucketInfoKey   `json:"policyKeys,omitempty" jsonschema:"keys that have no rights to the bucket, and a policy that lets them use it or a part of it"`
+	PolicyKeys                     []BucketInfoKey   `json:"policyKeys,omitempty" jsonschema:"keys without bucket permissions that have access to all or part of the bucket through their policy"`
 	Public                         *PublicAccess     `json:"public,omitempty" jsonschema:"an extension: absent unless anonymous requests have access"`
 	Access                         []PrincipalAccess `json:"access,omitzero" jsonschema:"with the parameter access: who can access the bucket, by any mechanism"`
 	RemainingAccess                []PrincipalAccess `json:"remainingAccess,omitempty" jsonschema:"from DenyBucketKey: how the holder of the key still has the revoked permissions"`
@@ -111,7 +111,7 @@ type BucketInfoKey struct {
 	// in this bucket.
 	Prefixes []string `json:"prefixes,omitempty"`
 	// Within extends Garage's API with the access key's permissions under the listed prefixes.
-	Within *BucketPerm `json:"within,omitempty" jsonschema:"what the key may do with what begins with the prefixes, if its policy was made for a folder"`
+	Within *BucketPerm `json:"within,omitempty" jsonschema:"the key's permissions within the prefixes, if its policy was generated for a folder"`
 }
 
 // NewBucket is the body of CreateBucket.
@@ -131,8 +131,8 @@ type NewBucketAlias struct {
 type BucketUpdate struct {
 	WebsiteAccess  *WebsiteAccess `json:"websiteAccess,omitempty"`
 	Quotas         *QuotaUpdate   `json:"quotas,omitempty"`
-	CORSRules      []CORSRule     `json:"corsRules,omitempty" jsonschema:"replace the rules there are; an empty list removes them"`
-	LifecycleRules []any          `json:"lifecycleRules,omitempty" jsonschema:"rules as S3 writes them; an empty list removes those there are"`
+	CORSRules      []CORSRule     `json:"corsRules,omitempty" jsonschema:"replaces the existing rules; an empty list removes them"`
+	LifecycleRules []any          `json:"lifecycleRules,omitempty" jsonschema:"rules in S3's format; an empty list removes the existing rules"`
 	// Settings extends Garage's API.
 	Settings SettingsUpdate `json:"settings,omitempty"`
 }
@@ -142,7 +142,7 @@ type SettingsUpdate map[string]json.RawMessage
 
 // SettingsUpdateSchema is the JSON schema of a SettingsUpdate.
 var SettingsUpdateSchema = &jsonschema.Schema{
-	Type: "object", Description: "some of the settings that GetBucketInfo has, by name; null removes one, and others stay",
+	Type: "object", Description: "settings by name, as in GetBucketInfo; null removes a setting, and omitted settings are unchanged",
 }
 
 // WebsiteAccess enables or disables the website of a bucket.
@@ -150,7 +150,7 @@ type WebsiteAccess struct {
 	Enabled       *bool   `json:"enabled"`
 	IndexDocument *string `json:"indexDocument,omitempty"`
 	ErrorDocument *string `json:"errorDocument,omitempty"`
-	RoutingRules  []any   `json:"routingRules,omitempty" jsonschema:"rules as S3 writes them"`
+	RoutingRules  []any   `json:"routingRules,omitempty" jsonschema:"rules in S3's format"`
 }
 
 // QuotaUpdate replaces both quotas. An absent quota is removed.

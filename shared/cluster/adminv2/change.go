@@ -54,12 +54,12 @@ type NodeSpace struct {
 // Outlook forecasts the effect of a layout change on fault tolerance, disk usage and traffic.
 type Outlook struct {
 	Before Safety `json:"before"`
-	After  Safety `json:"after" jsonschema:"while the change is under way, the less of both holds"`
+	After  Safety `json:"after" jsonschema:"during the change, the lower of the two fault tolerances applies"`
 	// StoredBytesBefore and StoredBytesAfter estimate the total size of the data on all disks. Both
 	// estimates are 0 if no node reports its disk usage.
 	StoredBytesBefore int64 `json:"storedBytesBefore"`
 	StoredBytesAfter  int64 `json:"storedBytesAfter"`
-	CopiedBytes       int64 `json:"copiedBytes" jsonschema:"what travels between nodes"`
+	CopiedBytes       int64 `json:"copiedBytes" jsonschema:"data transferred between nodes"`
 	// Seconds is the duration of the data transfer if each node receives data at the rate in the
 	// field Mbit, in Mbit/s.
 	Seconds int64   `json:"seconds"`
@@ -70,9 +70,9 @@ type Outlook struct {
 type Safety struct {
 	Copies     int            `json:"copies"`
 	MetaCopies int            `json:"metadataCopies"`
-	Witness    bool           `json:"witness" jsonschema:"a witness stands in for a block node that is away"`
-	Away       plan.Tolerance `json:"mayBeAway" jsonschema:"any so many, while everything is read and written"`
-	Lost       plan.Tolerance `json:"mayBeLost" jsonschema:"any so many for good, and nothing with them"`
+	Witness    bool           `json:"witness" jsonschema:"whether a witness substitutes for an offline block node"`
+	Away       plan.Tolerance `json:"mayBeAway" jsonschema:"how many may be offline without affecting reads or writes"`
+	Lost       plan.Tolerance `json:"mayBeLost" jsonschema:"how many may be lost permanently without data loss"`
 }
 
 // LayoutHistory is the answer of GetClusterLayoutHistory.

@@ -9,9 +9,9 @@ type LayoutStatistics struct {
 	LowPartitionSize        bool            `json:"lowPartitionSize"`
 	UsableCapacity          int64           `json:"usableCapacity"`
 	TotalCapacity           int64           `json:"totalCapacity"`
-	EffectiveCapacity       int64           `json:"effectiveCapacity" jsonschema:"what clients can store"`
+	EffectiveCapacity       int64           `json:"effectiveCapacity" jsonschema:"usable capacity"`
 	LowUsableCapacity       bool            `json:"lowUsableCapacity"`
-	TotalMovedPartitions    *int            `json:"totalMovedPartitions" jsonschema:"copies of partitions that nodes get"`
+	TotalMovedPartitions    *int            `json:"totalMovedPartitions" jsonschema:"partition replicas that nodes receive"`
 	Zones                   []ZoneStatistic `json:"zones"`
 }
 

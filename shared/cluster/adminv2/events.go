@@ -13,15 +13,15 @@ type EventRoutes struct {
 type EventRoute struct {
 	BucketID BucketID `json:"bucketId"`
 	Aliases  []string `json:"globalAliases"`
-	Name     string   `json:"name,omitempty" jsonschema:"the name by which events call the bucket, also if the bucket is gone; or the name of an audit log"`
+	Name     string   `json:"name,omitempty" jsonschema:"the bucket's name in events, even if the bucket was deleted; or the name of an audit log"`
 	Target   string   `json:"target"`
 	Ended    bool     `json:"ended,omitempty" jsonschema:"whether the notification was removed, or the bucket deleted"`
 	Known    bool     `json:"known" jsonschema:"whether some admin process can send to the target"`
-	Waiting  int64    `json:"waiting" jsonschema:"events that the target has not taken yet"`
+	Waiting  int64    `json:"waiting" jsonschema:"events that are queued for the target"`
 	// Oldest is the time of the oldest waiting event.
 	Oldest    time.Time `json:"oldest,omitzero"`
 	OldestKey string    `json:"oldestKey,omitempty" jsonschema:"the object of that event"`
-	Problem   string    `json:"problem,omitempty" jsonschema:"why the target has not taken them"`
+	Problem   string    `json:"problem,omitempty" jsonschema:"why delivery fails"`
 }
 
 // TestEvent is the body of SendTestEvent.
@@ -35,7 +35,7 @@ type Done struct{}
 // EventsToDrop is the body of DropEvents.
 type EventsToDrop struct {
 	Target string `json:"target" jsonschema:"the target's name, with its kind in front if several have the name: webhook:orders"`
-	Bucket string `json:"bucket" jsonschema:"the bucket's id or name, as ListEventRoutes tells them"`
+	Bucket string `json:"bucket" jsonschema:"the bucket's id or name, as in ListEventRoutes"`
 	Key    string `json:"key,omitempty" jsonschema:"only the events of this object; all without it"`
 }
 

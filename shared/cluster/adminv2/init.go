@@ -6,7 +6,7 @@ type Init struct {
 	AccessKeyID     string      `json:"accessKeyId"`
 	SecretAccessKey string      `json:"secretAccessKey"`
 	FormerSecret    string      `json:"formerSecretAccessKey,omitempty" jsonschema:"if the key exists with this secret, secretAccessKey takes its place"`
-	Bucket          string      `json:"bucket,omitempty" jsonschema:"made together with the key, which gets all rights to it"`
+	Bucket          string      `json:"bucket,omitempty" jsonschema:"created with the key, which gets all permissions on it"`
 }
 
 // FirstRole is a storage node in the first layout.
@@ -19,5 +19,5 @@ type FirstRole struct {
 // Initialized is the answer of InitCluster.
 type Initialized struct {
 	KeyMade    bool `json:"keyMade"`
-	KeyDeleted bool `json:"keyDeleted" jsonschema:"an operator deleted the key, so it is not made again"`
+	KeyDeleted bool `json:"keyDeleted" jsonschema:"an operator deleted the key, so it is not recreated"`
 }

@@ -40,15 +40,15 @@ type KeyInfo struct {
 	Permissions     KeyPerm         `json:"permissions"`
 	Buckets         []KeyInfoBucket `json:"buckets"`
 	// PolicyBuckets extends Garage's API.
-	PolicyBuckets []KeyInfoBucket `json:"policyBuckets,omitempty" jsonschema:"buckets to which the key has no rights, but which its policy lets it use, or a part of them"`
+	PolicyBuckets []KeyInfoBucket `json:"policyBuckets,omitempty" jsonschema:"buckets that the key can access, in full or in part, only through its policy"`
 	// Policy extends Garage's API with an IAM policy that applies in addition to the bucket
 	// permissions.
 	Policy json.RawMessage `json:"policy,omitempty"`
 	// Parent extends Garage's API.
-	Parent string `json:"parent,omitempty" jsonschema:"the access key as which this one acts; its policy says what it may do at most"`
+	Parent string `json:"parent,omitempty" jsonschema:"the parent key of a service account; the service account's own policy can only restrict its access"`
 	// Renewed and OldSecretExpiration extend Garage's API.
-	Renewed             *time.Time `json:"renewed,omitempty" jsonschema:"when the key got its newest secret; missing if that is its first one"`
-	OldSecretExpiration *time.Time `json:"oldSecretExpiration,omitempty" jsonschema:"until when the secret before the newest one is valid too; missing if it is not"`
+	Renewed             *time.Time `json:"renewed,omitempty" jsonschema:"when the secret was last rotated; absent if never"`
+	OldSecretExpiration *time.Time `json:"oldSecretExpiration,omitempty" jsonschema:"when the previous secret expires; absent if it is no longer valid"`
 	// The remaining fields extend Garage's API.
 	CreatesByPolicy bool           `json:"createsByPolicy,omitempty" jsonschema:"with the parameter access: attached policies or the parent key may allow creating buckets"`
 	ServiceAccounts []string       `json:"serviceAccounts,omitempty" jsonschema:"with the parameter access: the keys that act as this one"`
@@ -58,7 +58,7 @@ type KeyInfo struct {
 
 // KeyRenewal is the body of RenewKey.
 type KeyRenewal struct {
-	KeepSeconds *int64 `json:"keepSeconds,omitempty" jsonschema:"how long the old secret stays valid: a week if this is missing, 0 ends it at once"`
+	KeepSeconds *int64 `json:"keepSeconds,omitempty" jsonschema:"how long the old secret stays valid: a week by default; 0 revokes it at once"`
 }
 
 // KeyInfoBucket is a bucket for which an access key has permissions or a local alias.
@@ -71,7 +71,7 @@ type KeyInfoBucket struct {
 	// in this bucket.
 	Prefixes []string `json:"prefixes,omitempty"`
 	// Within extends Garage's API with the access key's permissions under the listed prefixes.
-	Within *BucketPerm `json:"within,omitempty" jsonschema:"what the key may do with what begins with the prefixes, if its policy was made for a folder"`
+	Within *BucketPerm `json:"within,omitempty" jsonschema:"the key's permissions within the prefixes, if its policy was generated for a folder"`
 }
 
 // KeyPermChange selects the global permissions to grant or revoke.

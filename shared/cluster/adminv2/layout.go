@@ -53,12 +53,12 @@ func (z *ZoneRedundancy) UnmarshalJSON(b []byte) error {
 type LayoutParameters struct {
 	ZoneRedundancy *ZoneRedundancy `json:"zoneRedundancy"`
 	// Partitions extends Garage's API with the number of partitions, which can only be raised.
-	Partitions int `json:"partitions,omitempty" jsonschema:"how many there are; 4096 makes more of them"`
+	Partitions int `json:"partitions,omitempty" jsonschema:"number of partitions; 4096 splits them"`
 	// Copies extends Garage's API with the replication factor, which can be changed.
-	Copies int `json:"copies,omitempty" jsonschema:"how many copies there are of everything, 1 to 7"`
+	Copies int `json:"copies,omitempty" jsonschema:"replication factor, 1 to 7"`
 	// MetadataCopies extends Garage's API with the replication factor of metadata, if that factor is
 	// higher than Copies.
-	MetadataCopies int `json:"metadataCopies,omitempty" jsonschema:"how many copies there are of metadata, if more than of content. Left out of a change of copies: as many as of content, and one more beside a witness"`
+	MetadataCopies int `json:"metadataCopies,omitempty" jsonschema:"replication factor of metadata, if higher. If omitted when copies changes: equal to copies, plus one with a witness"`
 	// Consistency extends Garage's API. A change of the consistency mode takes effect at once,
 	// without staging.
 	Consistency catalog.Consistency `json:"consistency,omitempty"`
@@ -78,7 +78,7 @@ type StagedRole struct {
 	Service  string   `json:"service,omitempty"`
 	Zone     *string  `json:"zone,omitempty"`
 	Tags     []string `json:"tags,omitzero"`
-	Capacity **int64  `json:"capacity,omitzero" jsonschema:"null for a node that keeps no data"`
+	Capacity **int64  `json:"capacity,omitzero" jsonschema:"null for a node that stores no data"`
 	Witness  bool     `json:"witness,omitempty"`
 }
 
@@ -88,9 +88,9 @@ type RoleChange struct {
 	Remove   *bool    `json:"remove,omitempty" jsonschema:"true, or absent for a role"`
 	Service  string   `json:"service,omitempty"`
 	Zone     *string  `json:"zone,omitempty"`
-	Capacity *int64   `json:"capacity,omitempty" jsonschema:"null for a node that keeps no data"`
+	Capacity *int64   `json:"capacity,omitempty" jsonschema:"null for a node that stores no data"`
 	Tags     []string `json:"tags,omitempty"`
-	Witness  *bool    `json:"witness,omitempty" jsonschema:"makes a block node the witness, or a node like the others; absent: as it is"`
+	Witness  *bool    `json:"witness,omitempty" jsonschema:"true makes a block node the witness, and false a full replica; absent: unchanged"`
 }
 
 // ClusterLayout is the current layout with its staged changes.

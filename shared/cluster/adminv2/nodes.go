@@ -17,7 +17,7 @@ type NodeInfo struct {
 	Hostname       *string  `json:"hostname"`
 	GarageVersion  string   `json:"garageVersion" jsonschema:"as in GetClusterStatus"`
 	GarageFeatures []string `json:"garageFeatures"`
-	RustVersion    string   `json:"rustVersion" jsonschema:"there is no Rust in Hangar: always a dash"`
+	RustVersion    string   `json:"rustVersion" jsonschema:"always a dash; present for compatibility with Garage"`
 	DBEngine       string   `json:"dbEngine"`
 	// ConnectionParameters are what S3 clients need.
 	ConnectionParameters ConnectionParameters `json:"connectionParameters"`
@@ -39,7 +39,7 @@ type ConnectionParameters struct {
 	Region      string `json:"region"`
 	S3Endpoint  string `json:"s3Endpoint,omitempty"`
 	K2VEndpoint string `json:"k2vEndpoint,omitempty"`
-	PathStyle   bool   `json:"s3UsePathStyle,omitempty" jsonschema:"that endpoint takes the bucket in the path"`
+	PathStyle   bool   `json:"s3UsePathStyle,omitempty" jsonschema:"whether that endpoint uses path-style requests"`
 }
 
 // NodeStatistics is the answer of GetNodeStatistics for a node.
@@ -109,7 +109,7 @@ func (r *RepairType) UnmarshalJSON(b []byte) error {
 	}
 	var command map[string]string
 	if json.Unmarshal(b, &command) != nil || len(command) != 1 || !slices.Contains(scrubWords, command["scrub"]) {
-		return errors.New("repairType: want a word, or scrub with start, pause, resume or cancel")
+		return errors.New("repairType: expected the name of a repair, or scrub with start, pause, resume or cancel")
 	}
 	r.Kind, r.Scrub = nodeapi.RepairScrub, command["scrub"]
 	return nil

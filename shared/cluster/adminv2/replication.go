@@ -13,14 +13,14 @@ type ReplicationTarget struct {
 	BucketID BucketID `json:"bucketId"`
 	Aliases  []string `json:"globalAliases"`
 	Name     string   `json:"name"`
-	ARN      string   `json:"arn" jsonschema:"what rules of PutBucketReplication name as their destination"`
+	ARN      string   `json:"arn" jsonschema:"the destination ARN for PutBucketReplication rules"`
 	URL      string   `json:"url"`
 	Region   string   `json:"region,omitempty"`
 
 	AccessKeyID string                    `json:"accessKeyId"`
 	Limit       allowance.Line            `json:"limit,omitzero"`
-	Rules       []setting.ReplicationRule `json:"rules" jsonschema:"the rules in force that name the target; without any nothing is copied"`
-	Opened      bool                      `json:"opened" jsonschema:"whether objects that this cluster has encrypted are opened for the target"`
+	Rules       []setting.ReplicationRule `json:"rules" jsonschema:"the enabled rules for this target; without rules nothing is copied"`
+	Opened      bool                      `json:"opened" jsonschema:"whether objects that this cluster has encrypted are decrypted for the target"`
 }
 
 // ReplicationTargets is the answer of ListReplicationTargets.
@@ -31,15 +31,15 @@ type ReplicationTargets struct {
 // ReplicationTargetChange is the body of SetReplicationTarget. For an existing target, absent
 // fields keep their values.
 type ReplicationTargetChange struct {
-	URL             string `json:"url,omitempty" jsonschema:"such as https://s3.example.org/bucket; absent for a target that is named"`
+	URL             string `json:"url,omitempty" jsonschema:"such as https://s3.example.org/bucket; absent for an existing target that is selected by name"`
 	Name            string `json:"name,omitempty" jsonschema:"absent: the host of the URL"`
-	Region          string `json:"region,omitempty" jsonschema:"absent: the store is asked"`
+	Region          string `json:"region,omitempty" jsonschema:"absent: detected automatically"`
 	AccessKeyID     string `json:"accessKeyId,omitempty"`
 	SecretAccessKey string `json:"secretAccessKey,omitempty"`
-	Authority       string `json:"authority,omitempty" jsonschema:"certificates in PEM that are trusted in place of the well-known ones"`
+	Authority       string `json:"authority,omitempty" jsonschema:"CA certificates in PEM to trust instead of the system's"`
 
-	Limit *allowance.Line    `json:"limit,omitempty" jsonschema:"only send and timeZone count"`
-	Rule  *ReplicationChoice `json:"rule,omitempty" jsonschema:"a rule to add; it takes the place of a rule with the same prefix and tags"`
+	Limit *allowance.Line    `json:"limit,omitempty" jsonschema:"only send and timeZone are used"`
+	Rule  *ReplicationChoice `json:"rule,omitempty" jsonschema:"a rule to add; it replaces a rule with the same prefix and tags"`
 }
 
 // ReplicationChoice selects the objects and the kinds of deletion that are replicated.
@@ -48,7 +48,7 @@ type ReplicationChoice struct {
 	Tags         []setting.Tag `json:"tags,omitempty"`
 	OnlyNew      bool          `json:"onlyNew,omitempty" jsonschema:"leave out the versions that are older than the target"`
 	Markers      bool          `json:"deleteMarkers,omitempty" jsonschema:"copy delete markers"`
-	Deletes      bool          `json:"deletes,omitempty" jsonschema:"delete for good at the target what clients delete for good here"`
+	Deletes      bool          `json:"deletes,omitempty" jsonschema:"also replicate permanent deletions"`
 	StorageClass string        `json:"storageClass,omitempty"`
 }
 
@@ -79,31 +79,31 @@ type ReplicationStatuses struct {
 type ReplicationStatus struct {
 	Target ReplicationTarget `json:"target"`
 	State  ReplicationState  `json:"state" jsonschema:"current, copying, comparing, paused by the limit, blocked by the problem, incomplete because of refusals, ahead of a restored bucket, or off without rules"`
-	Mode   string            `json:"mode,omitempty" jsonschema:"what the target keeps. replicas: versions with their ids and times; history: versions under its own ids; latest: current objects"`
+	Mode   string            `json:"mode,omitempty" jsonschema:"how the target stores versions. replicas: versions with their ids and times; history: versions under its own ids; latest: current objects"`
 	Mutual bool              `json:"mutual" jsonschema:"whether the target replicates back"`
 
 	Limitations []string `json:"limitations,omitempty" jsonschema:"the parts of the bucket that the target does not keep, as found while copying"`
 
-	Problem      string    `json:"problem,omitempty" jsonschema:"why nothing gets through"`
+	Problem      string    `json:"problem,omitempty" jsonschema:"why replication is blocked"`
 	ProblemSince time.Time `json:"problemSince,omitzero"`
 
-	Waiting       int64 `json:"waiting" jsonschema:"changes that the target has yet to get"`
-	BehindBytes   int64 `json:"behindBytes" jsonschema:"the content of those changes"`
-	BehindSeconds int64 `json:"behindSeconds" jsonschema:"the age of the oldest of those changes"`
+	Waiting       int64 `json:"waiting" jsonschema:"changes that are queued for the target"`
+	BehindBytes   int64 `json:"behindBytes" jsonschema:"the size of the queued changes"`
+	BehindSeconds int64 `json:"behindSeconds" jsonschema:"the age of the oldest queued change"`
 	Estimated     bool  `json:"estimated" jsonschema:"whether so many changes wait that bytes and age are estimates"`
-	Overflowed    bool  `json:"overflowed" jsonschema:"whether more changes came than are kept: a comparison follows"`
+	Overflowed    bool  `json:"overflowed" jsonschema:"whether the queue has overflowed, in which case a comparison follows"`
 
 	CopiedVersions int64 `json:"copiedVersions" jsonschema:"uploads that the target acknowledged; an interrupted upload that it stored nevertheless is not counted"`
 	CopiedBytes    int64 `json:"copiedBytes"`
 
 	Refused      int64                `json:"refused" jsonschema:"changes that could not be copied; they are tried again"`
 	RefusedBytes int64                `json:"refusedBytes"`
-	Ahead        int64                `json:"ahead" jsonschema:"so many of the refusals are about newer data at the target"`
+	Ahead        int64                `json:"ahead" jsonschema:"the number of refusals caused by newer data at the target"`
 	Refusals     []ReplicationRefusal `json:"refusals" jsonschema:"the first hundred, by key"`
 
 	Comparing       *ReplicationComparison `json:"comparing,omitempty" jsonschema:"the comparison that is under way or about to begin; the first copy is a comparison too"`
-	UncomparedBytes int64                  `json:"uncomparedBytes" jsonschema:"at most so much has yet to be compared, and may have to be sent"`
-	Compared        *ReplicationComparison `json:"compared,omitempty" jsonschema:"the last comparison that has ended"`
+	UncomparedBytes int64                  `json:"uncomparedBytes" jsonschema:"upper bound of the data that remains to be compared and possibly sent"`
+	Compared        *ReplicationComparison `json:"compared,omitempty" jsonschema:"the last finished comparison"`
 }
 
 // ReplicationState summarizes a ReplicationStatus in one word.
@@ -134,7 +134,7 @@ type ReplicationRefusal struct {
 type ReplicationComparison struct {
 	Began    time.Time `json:"began,omitzero"`
 	Ended    time.Time `json:"ended,omitzero"`
-	Versions int64     `json:"versions" jsonschema:"versions that were looked at"`
+	Versions int64     `json:"versions" jsonschema:"versions that were checked"`
 	Bytes    int64     `json:"bytes"`
 	Mended   int64     `json:"mended" jsonschema:"versions, markers, tags and locks that were sent"`
 	Refused  int64     `json:"refused"`

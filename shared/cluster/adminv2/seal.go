@@ -4,10 +4,10 @@ import "time"
 
 // SealStatus is the answer of GetSealStatus.
 type SealStatus struct {
-	Keyring       bool            `json:"keyring" jsonschema:"whether the cluster has its keyring: then everything new is sealed"`
+	Keyring       bool            `json:"keyring" jsonschema:"whether the cluster has a keyring, so that all new data is encrypted"`
 	Obstacle      string          `json:"obstacle,omitempty" jsonschema:"why there is no keyring, or why the admin process cannot open the keyring"`
 	Lacking       []string        `json:"lacking" jsonschema:"gateways and admin processes that have no root key of the keyring"`
-	SecretsSealed bool            `json:"secretsSealed" jsonschema:"whether all secrets of the control state are sealed, and its old revisions removed"`
+	SecretsSealed bool            `json:"secretsSealed" jsonschema:"whether all secrets of the control state are encrypted, and its old revisions removed"`
 	OldData       OldData         `json:"oldData"`
 	Keys          []SealKey       `json:"keys"`
 	Authenticated bool            `json:"authenticated" jsonschema:"whether machines with the root key honour only signed keys, tokens and buckets"`
@@ -24,18 +24,18 @@ type RefusedRecord struct {
 // OldData is the progress of encrypting the objects and K2V items that were stored before the
 // keyring existed.
 type OldData struct {
-	Finished    bool   `json:"finished" jsonschema:"whether the last round left nothing in plain"`
+	Finished    bool   `json:"finished" jsonschema:"whether the last round left nothing in plaintext"`
 	Paused      bool   `json:"paused"`
-	Waiting     bool   `json:"waiting" jsonschema:"whether the last round left something, for the next round"`
-	Tranquility int    `json:"tranquility" jsonschema:"how long the work rests, as a multiple of the time that it took"`
+	Waiting     bool   `json:"waiting" jsonschema:"whether data remains for the next round"`
+	Tranquility int    `json:"tranquility" jsonschema:"throttling: sleep time as a multiple of work time"`
 	Round       int    `json:"round"`
 	Buckets     int    `json:"buckets"`
 	BucketsDone int    `json:"bucketsDone"`
-	Seen        int64  `json:"seen" jsonschema:"objects and items that the round has looked at"`
-	Sealed      int64  `json:"sealed" jsonschema:"versions and items that the round has sealed"`
+	Seen        int64  `json:"seen" jsonschema:"objects and items that the round has checked"`
+	Sealed      int64  `json:"sealed" jsonschema:"versions and items that the round has encrypted"`
 	Bytes       int64  `json:"bytes"`
-	Left        int64  `json:"left" jsonschema:"objects, items and uploads that the round has left in plain"`
-	Problem     string `json:"problem,omitempty" jsonschema:"the last reason for that"`
+	Left        int64  `json:"left" jsonschema:"objects, items and uploads that the round has left in plaintext"`
+	Problem     string `json:"problem,omitempty" jsonschema:"the last error that left data in plaintext"`
 }
 
 // SealKey is a root key, or the newest version of a named key.
@@ -44,8 +44,8 @@ type SealKey struct {
 	Name     string    `json:"name,omitempty" jsonschema:"absent for a root key"`
 	Versions int       `json:"versions"`
 	Created  time.Time `json:"created"`
-	Retired  bool      `json:"retired" jsonschema:"whether the key seals nothing new"`
-	Missing  bool      `json:"missing" jsonschema:"whether the admin process cannot open the key"`
+	Retired  bool      `json:"retired" jsonschema:"whether the key no longer encrypts new data"`
+	Missing  bool      `json:"missing" jsonschema:"whether the admin process cannot decrypt the key"`
 }
 
 // The actions of a SealKeyChange.
@@ -60,7 +60,7 @@ const (
 
 // SealKeyChange is the body of ChangeSealKey.
 type SealKeyChange struct {
-	Action string `json:"action" jsonschema:"create, rotate or retire; reset begins a new keyring after all root keys were lost; accept signs refused records, and reject overwrites them with those in force"`
+	Action string `json:"action" jsonschema:"create, rotate or retire; reset begins a new keyring after all root keys were lost; accept signs refused records, and reject overwrites them with the last valid versions"`
 	Key    string `json:"key,omitempty" jsonschema:"the name of a named key, or for retire also the id of a root key; for accept and reject a record or *, and without it all outdated records are accepted, or all records rejected"`
 }
 

@@ -6,10 +6,10 @@ package adminv2
 type TableStats struct {
 	TableName      string `json:"tableName"`
 	Items          int64  `json:"items"`
-	MerkleItems    int64  `json:"merkleItems" jsonschema:"rows that are in digests: with those that wait to be collected"`
+	MerkleItems    int64  `json:"merkleItems" jsonschema:"rows covered by digests, including tombstones"`
 	MerkleQueueLen int64  `json:"merkleQueueLen"`
 	InsertQueueLen int64  `json:"insertQueueLen"`
-	GCQueueLen     int64  `json:"gcQueueLen" jsonschema:"rows without a value that wait to be collected"`
+	GCQueueLen     int64  `json:"gcQueueLen" jsonschema:"tombstones that await garbage collection"`
 	// Bytes extends Garage's API with the total size that is accounted to the table's items.
 	Bytes int64 `json:"bytes"`
 }

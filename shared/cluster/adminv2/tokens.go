@@ -31,5 +31,5 @@ type TokenChange struct {
 
 // ConsoleLink is the answer of CreateConsoleLink.
 type ConsoleLink struct {
-	Path string `json:"path" jsonschema:"to be opened at the address of this API"`
+	Path string `json:"path" jsonschema:"relative to the address of this API"`
 }

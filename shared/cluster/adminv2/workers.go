@@ -69,7 +69,7 @@ type WorkerInfo struct {
 	PersistentErrors  *int64       `json:"persistentErrors"`
 	Freeform          []string     `json:"freeform"`
 	// NextRun extends Garage's API.
-	NextRun *time.Time `json:"nextRun,omitempty" jsonschema:"when work with a schedule begins by itself"`
+	NextRun *time.Time `json:"nextRun,omitempty" jsonschema:"the next scheduled run"`
 }
 
 // WhichWorkers is the body of ListWorkers.

@@ -24,10 +24,10 @@ import (
 // zones.
 type Line struct {
 	// TimeZone is the IANA name of the time zone for the scheduled hours. Empty means UTC.
-	TimeZone string `json:"timeZone,omitempty" jsonschema:"where the hours are local, such as Europe/Berlin; absent: UTC"`
+	TimeZone string `json:"timeZone,omitempty" jsonschema:"time zone of the hours, such as Europe/Berlin; absent: UTC"`
 	// Send limits the zone's outbound traffic, and Receive its inbound traffic.
-	Send    Rate `json:"send,omitzero" jsonschema:"what leaves the zone"`
-	Receive Rate `json:"receive,omitzero" jsonschema:"what comes to the zone"`
+	Send    Rate `json:"send,omitzero" jsonschema:"limit of outgoing traffic"`
+	Receive Rate `json:"receive,omitzero" jsonschema:"limit of incoming traffic"`
 }
 
 // Rate is a bandwidth limit in bits per second, with optional overrides for certain hours of the
@@ -41,7 +41,7 @@ type Rate struct {
 type Hours struct {
 	From          Clock  `json:"from" jsonschema:"such as 01:00"`
 	To            Clock  `json:"to" jsonschema:"such as 06:00; earlier than from: on the next day"`
-	BitsPerSecond *int64 `json:"bitsPerSecond,omitempty" jsonschema:"0: nothing; absent: no limit"`
+	BitsPerSecond *int64 `json:"bitsPerSecond,omitempty" jsonschema:"0: paused; absent: no limit"`
 }
 
 // Clock is a time of day in minutes since midnight. Its text form is 15:04.
@@ -120,7 +120,7 @@ func (r Rate) validate() error {
 		opens = opens || n == nil || *n > 0
 	}
 	if !opens {
-		return fault.New(fault.Invalid, "with 0 all day, lost copies would never be replaced")
+		return fault.New(fault.Invalid, "with a limit of 0 all day, lost replicas would never be repaired")
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func ParseRate(rate string, hours []string) (r Rate, err error) {
 		span, rate, given := strings.Cut(text, "=")
 		from, to, ends := strings.Cut(span, "-")
 		if !given || !ends {
-			return r, fmt.Errorf("hours %q: want such as 01-06=40Mbit", text)
+			return r, fmt.Errorf("hours %q: want a value such as 01-06=40Mbit", text)
 		}
 		var h Hours
 		if err := h.From.UnmarshalText([]byte(from)); err != nil {

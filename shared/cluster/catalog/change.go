@@ -62,7 +62,7 @@ type Placement struct {
 func (l *Layout) Begin(p Placement, now time.Time) (Layout, error) {
 	if l.Change != nil || l.Joint() {
 		return Layout{}, fault.New(fault.Conflict,
-			"layout version %d is still being put in place: wait until it is done, or abort it first", l.Version)
+			"layout version %d is still being applied: wait until it is done, or abort it first", l.Version)
 	}
 	next := *l
 	next.Version++
@@ -153,7 +153,7 @@ func (l *Layout) TakeLows(epoch uint64, lows map[layout.Partition]register.Tag) 
 		p := layout.Partition(p)
 		low, ok := lows[p]
 		if !ok {
-			return fault.New(fault.Invalid, "the low mark of partition %d is missing", p)
+			return fault.New(fault.Invalid, "the low-water mark of partition %d is missing", p)
 		}
 		if low = low.Max(merged[p]); !low.IsZero() {
 			merged[p] = low
@@ -171,7 +171,7 @@ func (l *Layout) EndRing(service string, epoch uint64) error {
 	case !ring.Joint() || ring.Epoch != epoch:
 		return ErrUnchanged
 	case service == ServiceMeta && l.MetaLowsEpoch != epoch:
-		return fault.New(fault.Conflict, "the low marks of epoch %d are not written down", epoch)
+		return fault.New(fault.Conflict, "the low-water marks of epoch %d are not recorded", epoch)
 	}
 	*ring = *ring.End(false)
 	if !l.Joint() {

@@ -17,5 +17,5 @@ func (c Cluster) Require(l feature.Level, what string) error {
 	if l > feature.Newest {
 		return fault.New(fault.NotImplemented, "%s is not implemented.", what)
 	}
-	return fault.New(fault.NotImplemented, "%s needs feature level %d and the cluster is at %d: upgrade all of its processes first, hangar status names those that are old.", what, l, c.Level)
+	return fault.New(fault.NotImplemented, "%s needs feature level %d and the cluster is at %d: upgrade all of its processes first; hangar status lists the outdated ones.", what, l, c.Level)
 }

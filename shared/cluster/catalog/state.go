@@ -62,7 +62,7 @@ func (c Consistency) Validate() error {
 	case "", Consistent, Degraded, Dangerous:
 		return nil
 	}
-	return fault.New(fault.Invalid, "consistency mode %q is none of %s, %s, %s", string(c), Consistent, Degraded, Dangerous)
+	return fault.New(fault.Invalid, "consistency mode %q is not one of %s, %s, %s", string(c), Consistent, Degraded, Dangerous)
 }
 
 // ReadsOne reports whether a read takes the first answer.

@@ -56,7 +56,7 @@ func (s *state) continues(known *state) error {
 		return nil
 	}
 	if wrong := s.differing(known); wrong > 0 {
-		return fault.New(fault.Corrupt, "%d records of the control state that NATS holds are missing or not as they were: it is damaged, or an old copy that was changed since", wrong)
+		return fault.New(fault.Corrupt, "%d records of the control state that NATS holds are missing or altered: it is corrupt, or an old copy that was changed since", wrong)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (m *Mirror) Doubt() error {
 // Warnings returns a message for operators while the mirror does not apply the stream.
 func (m *Mirror) Warnings() []string {
 	if doubt := m.Doubt(); doubt != nil {
-		return []string{Reason(doubt) + ": what processes know of it stays in force, and nothing can be changed"}
+		return []string{Reason(doubt) + ": processes continue with their last known state, and nothing can be changed"}
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (m *Mirror) accept(ctx context.Context, s *state) bool {
 		return false
 	}
 	if m.mistrust.Swap(nil) != nil {
-		m.log.InfoContext(ctx, "the control state is followed again", "revision", s.revision)
+		m.log.InfoContext(ctx, "the control state is in sync again", "revision", s.revision)
 	}
 	return true
 }
@@ -157,7 +157,7 @@ func (m *Mirror) distrust(ctx context.Context, why error) {
 		return
 	}
 	if old := m.mistrust.Swap(&why); old == nil || (*old).Error() != why.Error() {
-		m.log.ErrorContext(ctx, "the control state is not followed: what this process knows stays in force, see docs/operations/recovery.md", "error", why)
+		m.log.ErrorContext(ctx, "the control state is out of sync: this process continues with its last known state, see docs/operations/recovery.md", "error", why)
 	}
 	if shown == known && known != nil {
 		m.publish(known)

@@ -100,7 +100,7 @@ func Newest(files []string) (newest string, revision catalog.Revision, err error
 			return "", 0, fmt.Errorf("%s: %w", name, err)
 		}
 		if of != "" && head.Cluster != "" && head.Cluster != of {
-			return "", 0, fault.New(fault.Invalid, "%s and %s are copies of different clusters: name those of one", by, name)
+			return "", 0, fault.New(fault.Invalid, "%s and %s are copies of different clusters: specify copies of only one cluster", by, name)
 		}
 		if head.Cluster != "" {
 			of, by = head.Cluster, name
@@ -200,7 +200,7 @@ func (x *exportReader) section(take func(exportHeader, exportLine)) (head export
 		return head, fault.Wrap(fault.Corrupt, err, "export header")
 	}
 	if head.Format != exportFormat {
-		return head, fault.New(fault.NotImplemented, "export of format %d, known is %d", head.Format, exportFormat)
+		return head, fault.New(fault.NotImplemented, "the export has format %d, but this version supports %d", head.Format, exportFormat)
 	}
 	sum := sha256.New()
 	for n := range head.Records {
@@ -224,7 +224,7 @@ func (x *exportReader) section(take func(exportHeader, exportLine)) (head export
 	return head, nil
 }
 
-var errDamagedExport = fault.New(fault.Corrupt, "the export is damaged or cut short: its checksum does not match")
+var errDamagedExport = fault.New(fault.Corrupt, "the export is corrupt or truncated: its checksum does not match")
 
 // parseExportLine decodes one record of an export. Lines in the exact form that writeSection
 // produces take a fast path; all other lines go through json.Unmarshal.

@@ -59,7 +59,7 @@ func (s *Store) Condemn(ctx context.Context, id object.BucketID, mark Mark, now 
 func (s *Store) leaveDeleting(ctx context.Context, id object.BucketID, mark Mark, to catalog.BucketState, now time.Time) (catalog.Revision, error) {
 	_, rev, err := s.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		if b.State != catalog.BucketDeleting || !b.StateSince.Equal(mark.Since) {
-			return fault.New(fault.Conflict, "the deletion of bucket %s was ended by somebody else", id)
+			return fault.New(fault.Conflict, "the deletion of bucket %s was finished or cancelled by another request", id)
 		}
 		if !now.After(b.StateSince) {
 			now = b.StateSince.Add(1)
@@ -73,7 +73,7 @@ func (s *Store) leaveDeleting(ctx context.Context, id object.BucketID, mark Mark
 // Clear removes what is left of a condemned bucket; v must show it as deleted.
 func (s *Store) Clear(ctx context.Context, v *View, id object.BucketID) (catalog.Revision, error) {
 	if !v.WasDeleted(id) {
-		return 0, fault.New(fault.Invalid, "bucket %s is not condemned", id)
+		return 0, fault.New(fault.Invalid, "bucket %s is not marked for deletion", id)
 	}
 	for name := range scanIndex(v.index, aliasPrefix(id)) {
 		if _, err := s.RemoveAlias(ctx, id, name); err != nil && !fault.Is(err, fault.NotFound) {

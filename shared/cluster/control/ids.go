@@ -70,7 +70,7 @@ func (v *View) NewBucketName(k *catalog.Key, name string) error {
 		return fault.Wrap(fault.Invalid, catalog.ErrInvalidBucketName, "%q is the id of a bucket: choose another name", name)
 	}
 	if v.isIDPrefix(prefixBkt, name, "") { // bucket names and ids are both in lower case
-		return fault.Wrap(fault.Invalid, catalog.ErrInvalidBucketName, "%q is how the id of another bucket begins: choose a longer name", name)
+		return fault.Wrap(fault.Invalid, catalog.ErrInvalidBucketName, "%q is a prefix of another bucket's id: choose a longer name", name)
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (v *View) NewKeyName(id, name string) error {
 		}
 	}
 	if taken {
-		return fault.New(fault.Invalid, "%q is the id of another access key, or how it begins: choose another name", name)
+		return fault.New(fault.Invalid, "%q is the id of another access key, or a prefix of it: choose another name", name)
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (v *View) NewKeyName(id, name string) error {
 // NewTokenName is NewKeyName for admin tokens.
 func (v *View) NewTokenName(id, name string) error {
 	if v.isIDPrefix(prefixTok, strings.ToLower(name), id) { // token ids are in lower case
-		return fault.New(fault.Invalid, "%q is the id of another admin token, or how it begins: choose another name", name)
+		return fault.New(fault.Invalid, "%q is the id of another admin token, or a prefix of it: choose another name", name)
 	}
 	return nil
 }

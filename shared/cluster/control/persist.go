@@ -75,9 +75,9 @@ func (s *exportFile) load(known *Copy) (*Copy, error) {
 		return c, nil
 	case fault.Is(err, fault.NotFound):
 	case fault.Is(err, fault.Corrupt):
-		s.log.Error("the copy of the control state is damaged and set aside", "error", err, "as", s.file+corruptSuffix)
+		s.log.Error("the copy of the control state is corrupt, and was moved aside", "error", err, "as", s.file+corruptSuffix)
 		if err := os.Rename(s.file, s.file+corruptSuffix); err != nil {
-			return nil, fault.Wrap(fault.Denied, err, "a damaged copy of the control state")
+			return nil, fault.Wrap(fault.Denied, err, "a corrupt copy of the control state")
 		}
 	default:
 		return nil, err
@@ -95,7 +95,7 @@ func (s *exportFile) load(known *Copy) (*Copy, error) {
 // instead of replacing a newer export or an export of another cluster.
 func (s *exportFile) put(v *View, changed []string, all bool) error {
 	if s.cluster != "" && (v.Cluster.ID != s.cluster || v.Revision < s.revision) {
-		return fault.New(fault.Conflict, "%s is of cluster %s at revision %d: it is not replaced by a copy of cluster %q at revision %d",
+		return fault.New(fault.Conflict, "%s belongs to cluster %s at revision %d: it is not replaced by a copy of cluster %q at revision %d",
 			s.file, s.cluster, s.revision, v.Cluster.ID, v.Revision)
 	}
 	var aside bool

@@ -234,7 +234,7 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 	}
 	if known == nil {
 		m.mu.Unlock()
-		return 0, fault.New(fault.NotFound, "this process knows of no control state")
+		return 0, fault.New(fault.NotFound, "this process has no copy of the control state")
 	}
 	records, last := known.live(), known.revision
 	m.mu.Unlock()

@@ -18,7 +18,7 @@ func (s *Store) RenewKey(ctx context.Context, id string, now time.Time, keep tim
 	return s.UpdateKey(ctx, id, func(k *catalog.Key) error {
 		former := k.FormerAt(now)
 		if keep > 0 && former != nil {
-			return fault.New(fault.Conflict, "the key has an old secret already, which is valid until %s: end that secret first (hangar key renew %s --finish), or both of them (--keep 0)",
+			return fault.New(fault.Conflict, "the key has an old secret already, which is valid until %s: revoke that secret first (hangar key rotate %s --finish), or both of them (--keep 0)",
 				former.Until.Format(time.RFC3339), shell.Quote(id))
 		}
 		if k.Former = nil; keep > 0 {

@@ -238,7 +238,7 @@ func (s *Store) SealRecords(ctx context.Context, v *View) (written int, err erro
 // rewriteUnchanged reads and writes a record without modifying it. A missing record is not an
 // error.
 func rewriteUnchanged[T any](ctx context.Context, s *Store, key string) error {
-	_, _, err := modify(ctx, s, key, fault.New(fault.NotFound, "%q has gone", key), func(*T) error { return nil })
+	_, _, err := modify(ctx, s, key, fault.New(fault.NotFound, "%q no longer exists", key), func(*T) error { return nil })
 	if fault.Is(err, fault.NotFound) {
 		return nil
 	}

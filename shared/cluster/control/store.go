@@ -246,7 +246,7 @@ func (s *Store) writeAfter(ctx context.Context, key string, e entry, expect, kno
 		lost = lost || unheard
 		switch {
 		case err == nil && rev <= known:
-			return 0, fault.New(fault.Indeterminate, "write %q: NATS holds an old copy of the control state, which this change is lost with", key)
+			return 0, fault.New(fault.Indeterminate, "write %q: NATS holds an old copy of the control state, so this change will be lost", key)
 		case err == nil:
 			return rev, nil
 		case isConflict(err) && lost:

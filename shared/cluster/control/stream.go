@@ -63,7 +63,7 @@ type extent struct {
 }
 
 // errLeaderless is why a copy of the stream is not taken for the newest state.
-var errLeaderless = fault.New(fault.Unavailable, "too few of the NATS servers that keep the control state can be reached")
+var errLeaderless = fault.New(fault.Unavailable, "too few of the NATS servers that host the control state can be reached")
 
 // record is an entry and its key.
 type record struct {
@@ -157,7 +157,7 @@ func readLast(ctx context.Context, nc *nats.Conn, key string) (e entry, err erro
 }
 
 // errGap says that a message of a batch was lost on its way.
-var errGap = fault.New(fault.Unavailable, "a control record was lost on its way")
+var errGap = fault.New(fault.Unavailable, "a control record was lost in transit")
 
 // readFrom returns up to most records from a revision on, in order, and whether more
 // follow. Any replica may have answered: it may be behind. For each batch it goes
@@ -266,7 +266,7 @@ func readFirst(ctx context.Context, nc *nats.Conn, from []catalog.Revision) ([]*
 			}
 			i, err := strconv.Atoi(strings.TrimPrefix(msg.Subject, inbox))
 			if err != nil || i < 0 || i >= len(found) {
-				return nil, fault.New(fault.Internal, "an answer to no question: %q", msg.Subject)
+				return nil, fault.New(fault.Internal, "unexpected response: %q", msg.Subject)
 			}
 			if answered[i] {
 				continue

@@ -160,7 +160,7 @@ func (d *Draft) Begin(stained bool) error {
 // is found again. Errors: Invalid.
 func (d *Draft) Reset() error {
 	if !d.ring.Begun() || d.ring.Has(d.next.Secrets) {
-		return fault.New(fault.Invalid, "no key is missing, so there is nothing to give up")
+		return fault.New(fault.Invalid, "no key is missing, so there is nothing to reset")
 	}
 	return d.begin(false)
 }

@@ -214,7 +214,7 @@ func (r *Ring) Root() (ID, error) {
 			return l.ID, nil
 		}
 	}
-	return ID{}, fault.New(fault.Corrupt, "the keyring opens by none of its root keys")
+	return ID{}, fault.New(fault.Corrupt, "none of the root keys decrypts the keyring")
 }
 
 // ByName returns the newest version of a named key, for encrypting new data. Errors: ErrUnknown,
@@ -253,14 +253,14 @@ func (r *Ring) Seal(id ID, plain []byte, of string) ([]byte, error) {
 // Unseal decrypts the result of Seal. Errors: ErrMissing; Corrupt.
 func (r *Ring) Unseal(sealed []byte, of string) ([]byte, error) {
 	if len(sealed) < len(ID{}) {
-		return nil, fault.New(fault.Corrupt, "a sealed text of %d bytes", len(sealed))
+		return nil, fault.New(fault.Corrupt, "invalid ciphertext of %d bytes", len(sealed))
 	}
 	o, err := r.opened(ID(sealed))
 	if err != nil {
 		return nil, err
 	}
 	plain, err := o.siv.DecryptDeterministically(sealed[len(ID{}):], []byte(of))
-	return plain, fault.Wrap(fault.Corrupt, err, "a sealed text was changed or moved")
+	return plain, fault.Wrap(fault.Corrupt, err, "a ciphertext was modified or moved")
 }
 
 func (e *Entry) slots() map[ID][]byte {

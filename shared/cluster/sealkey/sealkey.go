@@ -141,7 +141,7 @@ func Parse(text string) (lines []Line, err error) {
 				return nil, fmt.Errorf("line %d: %w", i+1, err)
 			}
 			if slices.ContainsFunc(lines, func(other Line) bool { return other.ID == l.ID }) {
-				return nil, fmt.Errorf("line %d: key %s is there twice", i+1, l.ID)
+				return nil, fmt.Errorf("line %d: key %s appears twice", i+1, l.ID)
 			}
 			lines = append(lines, l)
 		}
@@ -192,7 +192,7 @@ func parse(one string) (k Key, err error) {
 	}
 	copy(k.secret[:], b)
 	if id := k.ID(); string(id[:checkBytes]) != string(b[secretBytes:]) {
-		return k, errors.New("some letter or digit of the key is wrong")
+		return k, errors.New("the key is mistyped: its checksum does not match")
 	}
 	return k, nil
 }

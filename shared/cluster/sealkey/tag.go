@@ -24,7 +24,7 @@ func (r *Ring) UnsealTag(b object.BucketID, sealed []byte) (key, value string, e
 	}
 	length, n := binary.Uvarint(plain)
 	if n <= 0 || length > uint64(len(plain)-n) {
-		return "", "", fault.New(fault.Corrupt, "a sealed tag has no key")
+		return "", "", fault.New(fault.Corrupt, "an encrypted tag has no key")
 	}
 	plain = plain[n:]
 	return string(plain[:length]), string(plain[length:]), nil

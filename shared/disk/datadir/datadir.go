@@ -81,7 +81,7 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 		return object.NodeID{}, fmt.Errorf("data directory %s: %w", path, err)
 	case version > newest:
 		return object.NodeID{}, fault.New(fault.Invalid,
-			"data directory %s: its format %d is newer than this program, which knows %d", path, version, newest)
+			"data directory %s: its format %d is newer than this version, which supports %d", path, version, newest)
 	case version < format:
 		err = atomicfile.Write(filepath.Join(path, idFile), []byte(identity(service, format, id)))
 	}
@@ -95,7 +95,7 @@ func OpenUpTo(path, service, content string, format, newest int) (object.NodeID,
 // have no id. Errors: AlreadyExists, Denied.
 func Restore(path, service string, format int, node object.NodeID) error {
 	if _, err := os.Lstat(filepath.Join(path, idFile)); err == nil {
-		return fault.New(fault.AlreadyExists, "%s is a node's already", path)
+		return fault.New(fault.AlreadyExists, "%s already belongs to a node", path)
 	}
 	return fault.Wrap(fault.Denied, nameOnce(path, identity(service, format, node)), "cannot write in %s", path)
 }

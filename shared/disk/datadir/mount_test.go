@@ -60,7 +60,7 @@ func TestMounted(t *testing.T) {
 		if !c.refused || err == nil {
 			continue
 		}
-		_, note, _ := strings.Cut(err.Error(), "type: rm ")
+		_, note, _ := strings.Cut(err.Error(), "run: rm ")
 		if err := os.Remove(strings.Trim(note, "'")); err != nil {
 			t.Errorf("%s: what it says to type: %v", c.what, err)
 		}
@@ -103,7 +103,7 @@ func TestEmptied(t *testing.T) {
 	if !fault.Is(err, fault.Precondition) {
 		t.Fatalf("the folder is empty: %v", err)
 	}
-	_, note, _ := strings.Cut(err.Error(), "type: rm ")
+	_, note, _ := strings.Cut(err.Error(), "run: rm ")
 	if err := errors.Join(os.Remove(strings.Trim(note, "'")), Emptied(folder, rows)); err != nil {
 		t.Errorf("after what it says to type: %v", err)
 	}

@@ -56,10 +56,10 @@ func parsePart(text, service string) (Part, error) {
 	}
 	kind, version, _ := strings.Cut(strings.TrimPrefix(lines[0], product+" "), " ")
 	if kind != service+"-directory" {
-		return Part{}, fault.New(fault.Invalid, "it is no directory of the %s service", service)
+		return Part{}, fault.New(fault.Invalid, "it is not a directory of the %s service", service)
 	}
 	if v, err := strconv.Atoi(version); err != nil || v != partFormat {
-		return Part{}, fault.New(fault.Invalid, "its format %q is not known to this program", version)
+		return Part{}, fault.New(fault.Invalid, "its format %q is not supported by this version", version)
 	}
 	node, err := object.ParseNodeID(lines[1])
 	if err != nil {

@@ -43,7 +43,7 @@ func Explain(dir string, err error) error {
 	if file == "" {
 		return err
 	}
-	return fmt.Errorf("%s belongs to %s, and this runs as %s, who may not use it: was Hangar started by hand as %s? As root, type: chown -R %s %s",
+	return fmt.Errorf("%s belongs to %s, but this process runs as %s and cannot access it: was Hangar started by hand as %s? As root, run: chown -R %s %s",
 		file, owner, userName(os.Geteuid()), owner, ownership(os.Geteuid(), os.Getegid()), shell.Path(dir))
 }
 
@@ -58,7 +58,7 @@ func Lends(dir string) string {
 	if !ok || uid == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s belongs to %s, but new files will belong to root. After this process has exited, type: chown -R %s %s",
+	return fmt.Sprintf("%s belongs to %s, but new files will belong to root. After this process has exited, run: chown -R %s %s",
 		dir, userName(uid), ownership(uid, gid), shell.Path(dir))
 }
 

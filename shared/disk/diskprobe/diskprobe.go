@@ -89,7 +89,7 @@ func (p *Probe) leave(done <-chan struct{}) error {
 	select {
 	case <-done:
 	case <-time.After(Stall):
-		p.log.Warn("a probe of the disk is left behind: it does not answer", "path", p.path)
+		p.log.Warn("abandoning a disk probe that hangs", "path", p.path)
 	}
 	return nil
 }
@@ -105,9 +105,9 @@ func (p *Probe) once(ctx context.Context) {
 	}
 	switch was := before != nil && before.err != nil; {
 	case err != nil && !was:
-		p.log.ErrorContext(ctx, "the disk takes no writes", "path", p.path, "error", err)
+		p.log.ErrorContext(ctx, "the disk refuses writes", "path", p.path, "error", err)
 	case err == nil && was:
-		p.log.InfoContext(ctx, "the disk takes writes again", "path", p.path)
+		p.log.InfoContext(ctx, "the disk accepts writes again", "path", p.path)
 	}
 }
 
@@ -116,11 +116,11 @@ func (p *Probe) once(ctx context.Context) {
 func (p *Probe) Failing() error {
 	if began := p.began.Load(); began != nil {
 		if late := time.Since(*began); late > Stall {
-			return fmt.Errorf("the disk of %s is stalled: a small write has not ended for %s", p.path, late.Round(time.Second))
+			return fmt.Errorf("the disk of %s is stalled: a small write has not finished for %s", p.path, late.Round(time.Second))
 		}
 	}
 	if last := p.last.Load(); last != nil && last.err != nil {
-		return fmt.Errorf("the disk of %s takes no writes: %w", p.path, last.err)
+		return fmt.Errorf("the disk of %s refuses writes: %w", p.path, last.err)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func Lack(dir string, free, want int64) string {
 	const mib = 1 << 20
 	if st, err := statfs(dir); err == nil {
 		if files, few := fewFiles(st, st.free); few {
-			return fmt.Sprintf("the disk of %s has places for only %d more files, whatever their size (df -i), and %d are needed: remove small files from it, mostly of another program",
+			return fmt.Sprintf("the disk of %s has only %d free inodes (df -i), and %d are needed: remove small files from it, most likely those of another application",
 				dir, files, (want+fileBytes-1)/fileBytes)
 		}
 	}

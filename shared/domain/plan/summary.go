@@ -40,9 +40,9 @@ type GrowthSummary struct {
 
 // Assumed lists the assumptions behind a Summary.
 type Assumed struct {
-	DiskFailures     float64 `json:"diskFailures" jsonschema:"share of disks that fail in a year"`
+	DiskFailures     float64 `json:"diskFailures" jsonschema:"fraction of disks that fail per year"`
 	ZoneFailures     float64 `json:"zoneFailures" jsonschema:"fraction of zones that are lost per year"`
-	AttentionSeconds int64   `json:"attentionSeconds" jsonschema:"until somebody has replaced a dead disk"`
+	AttentionSeconds int64   `json:"attentionSeconds" jsonschema:"time until a failed disk is replaced"`
 	Mbit             float64 `json:"mbit"`
 	ObjectBytes      int64   `json:"objectBytes"`
 }

@@ -265,7 +265,7 @@ func rejectDuplicateKeys(d *json.Decoder) error {
 				continue
 			}
 			if names := open[len(open)-1]; names[token] {
-				return malformed("Invalid policy syntax.", "%q is there twice", token)
+				return malformed("Invalid policy syntax.", "%q appears twice", token)
 			}
 			open[len(open)-1][token], named = true, true
 		default:
@@ -289,7 +289,7 @@ func parseStatement(text []byte, bucket *string, variables, minio bool) (*statem
 		s.deny = effect == "Deny"
 	}
 	if sid := in["Sid"]; sid != nil && (sid[0] != '"' || json.Unmarshal(sid, &s.sid) != nil) {
-		return nil, malformed("Invalid policy syntax.", "a Sid is text")
+		return nil, malformed("Invalid policy syntax.", "Sid must be a string")
 	}
 	s.anonymous = bucket != nil && strings.HasPrefix(s.sid, anonymousSid)
 	for _, step := range []func(map[string]json.RawMessage, *string, bool) error{s.parsePrincipals, s.parseActions, s.parseResources, s.parseConditions} {
@@ -309,7 +309,7 @@ func elementOrNegation(in map[string]json.RawMessage, name string) (text json.Ra
 	text, opposite := in[name], in["Not"+name]
 	switch {
 	case text != nil && opposite != nil:
-		return nil, false, malformed("Invalid policy syntax.", "%s and Not%s exclude each other", name, name)
+		return nil, false, malformed("Invalid policy syntax.", "%s and Not%s are mutually exclusive", name, name)
 	case text == nil && opposite == nil:
 		return nil, false, malformed("Missing required field "+name, "")
 	case text == nil:
@@ -332,7 +332,7 @@ func (s *statement) parsePrincipals(in map[string]json.RawMessage, bucket *strin
 		return err
 	}
 	if s.principals.except = not; not && !s.deny {
-		return malformed(invalid, "NotPrincipal goes with Deny only: it would allow everybody else")
+		return malformed(invalid, "NotPrincipal is only valid with Deny: it would allow everybody else")
 	}
 	if text[0] == '{' {
 		kinds, err := parseObject(text, "AWS", "Service")

@@ -139,7 +139,7 @@ func TestRefused(t *testing.T) {
 		one(`"Action":"s3:GetObject",` + rest):                                                                                "Missing required field Effect",
 		one(`"Effect":"allow","Action":"*",` + rest):                                                                          "Invalid effect",
 		one(`"Effect":"Allow","Action":"s3:GetObject","Resource":"*"`):                                                        "Missing required field Principal",
-		one(`"Effect":"Allow","Effect":"Deny","Action":"s3:GetObject",` + rest):                                               "Invalid policy syntax.: \"Effect\" is there twice",
+		one(`"Effect":"Allow","Effect":"Deny","Action":"s3:GetObject",` + rest):                                               "Invalid policy syntax.: \"Effect\" appears twice",
 		one(`"Effect":"Allow",` + rest):                                                                                       "Missing required field Action",
 		one(`"Effect":"Allow","Action":"s3:GetObjekt",` + rest):                                                               "Policy has invalid action: \"s3:GetObjekt\"",
 		one(`"Effect":"Allow","Action":[],` + rest):                                                                           "Policy has invalid action",

@@ -31,7 +31,7 @@ func (s *statement) parseService(text json.RawMessage) error {
 	case slices.ContainsFunc(names, func(name string) bool { return name != logService }):
 		return malformed("", "the only service that can be named is %s", logService)
 	case s.deny:
-		return malformed("", "a service goes with Allow only: logs are written with the rights of the key that set them up")
+		return malformed("", "a service principal is only valid with Allow: logs are written with the permissions of the key that set them up")
 	}
 	s.principals.service = true
 	return nil

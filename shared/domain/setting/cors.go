@@ -58,7 +58,7 @@ var cors = &definition[CORS, corsDocument]{
 		}
 		for _, r := range d.Rules {
 			if len(r.AllowedOrigins) == 0 || len(r.AllowedMethods) == 0 || r.MaxAgeSeconds != nil && *r.MaxAgeSeconds < 0 {
-				return nil, malformed("each CORS rule has an origin and a method, and no negative age")
+				return nil, malformed("each CORS rule needs an origin and a method, and its maximum age must not be negative")
 			}
 		}
 		return d.Rules, nil
@@ -74,7 +74,7 @@ func validCORS(rules CORS) error {
 	}
 	// First, as what follows repeats what is wrong.
 	if b, err := json.Marshal(rules); err != nil || len(b) > maxCORSBytes {
-		return fault.New(fault.Invalid, "The CORS rules of a bucket take at most %d bytes as they are kept.", maxCORSBytes)
+		return fault.New(fault.Invalid, "The CORS rules of a bucket are limited to %d bytes in their stored form.", maxCORSBytes)
 	}
 	for i := range rules {
 		if err := rules[i].validate(); err != nil {

@@ -40,9 +40,9 @@ const MaxKeyIDBytes = 2048
 func (e *Encryption) validate() error {
 	switch {
 	case e.Blocked != "" && e.Blocked != BlockNone && e.Blocked != BlockSSEC:
-		return malformed("a blocked encryption type is %s or %s", BlockNone, BlockSSEC)
+		return malformed("a blocked encryption type must be %s or %s", BlockNone, BlockSSEC)
 	case e.Algorithm != AES256 && e.Algorithm != KMS && (e.Algorithm != "" || e.Blocked == ""):
-		return malformed("the algorithm of encryption is %s or %s", AES256, KMS)
+		return malformed("the encryption algorithm must be %s or %s", AES256, KMS)
 	case e.Algorithm != KMS && e.Key != "":
 		return fault.Wrap(fault.Invalid, ErrArgument, "a KMSMasterKeyID is not applicable if the default sse algorithm is not aws:kms or aws:kms:dsse")
 	case len(e.Key) > MaxKeyIDBytes || strings.ContainsFunc(e.Key, func(r rune) bool { return r <= ' ' || r > '~' }):
@@ -52,7 +52,7 @@ func (e *Encryption) validate() error {
 }
 
 var encryption = &definition[*Encryption, struct{}]{
-	about: About{Name: "encryption", Title: "A default for encryption", Level: feature.Replicas},
+	about: About{Name: "encryption", Title: "Default encryption", Level: feature.Replicas},
 	field: func(s *Settings) **Encryption { return &s.Encryption },
 	valid: (*Encryption).validate,
 	levelFor: func(e *Encryption) feature.Level {

@@ -192,7 +192,7 @@ func (f *Filter) validate() error {
 	case len(f.Tags) > maxRuleTags:
 		return invalidRule("A lifecycle rule has at most %d tags.", maxRuleTags)
 	case f.LargerThan != nil && *f.LargerThan < 0 || f.SmallerThan != nil && *f.SmallerThan < 0:
-		return invalidRule("An object size in a filter is not negative.")
+		return invalidRule("An object size in a filter must not be negative.")
 	case f.LargerThan != nil && f.SmallerThan != nil && *f.SmallerThan <= *f.LargerThan:
 		return fault.New(fault.Invalid, "'ObjectSizeLessThan' has to be a value greater than 'ObjectSizeGreaterThan'.")
 	case !slices.Contains([]string{formFilter, formEmpty, formAnd, formAndEmpty, formBare}, f.Form):

@@ -93,7 +93,7 @@ func (d *lifecycleDocument) read() (Lifecycle, error) {
 		return nil, fault.New(fault.Invalid, "Invalid TransitionDefaultMinimumObjectSize found: %s", d.TransitionSize)
 	}
 	if len(d.Rules) == 0 || len(d.Rules) > maxLifecycleRules {
-		return nil, malformed("A lifecycle configuration has between 1 and %d rules.", maxLifecycleRules)
+		return nil, malformed("A lifecycle configuration must have between 1 and %d rules.", maxLifecycleRules)
 	}
 	rules := make(Lifecycle, len(d.Rules))
 	for i := range d.Rules {
@@ -111,9 +111,9 @@ func (d *lifecycleDocument) read() (Lifecycle, error) {
 func (d *ruleDocument) rule() (r LifecycleRule, err error) {
 	switch {
 	case (d.Filter == nil) == (d.Prefix == nil):
-		return r, malformed("A lifecycle rule has one Filter, or one Prefix instead.")
+		return r, malformed("A lifecycle rule must have one Filter, or one Prefix instead.")
 	case d.Status != "Enabled" && d.Status != "Disabled":
-		return r, malformed("A lifecycle rule has one Status, Enabled or Disabled.")
+		return r, malformed("A lifecycle rule must have one Status, Enabled or Disabled.")
 	case len(d.Transitions)+len(d.NoncurrentTransitions) > 0:
 		return r, fault.New(fault.NotImplemented, "Objects cannot move to another storage class by a lifecycle rule: there is only one.")
 	}
@@ -132,7 +132,7 @@ func (d *ruleDocument) rule() (r LifecycleRule, err error) {
 func (d *ruleDocument) actions(r *LifecycleRule) (err error) {
 	if a := d.Abort; a != nil {
 		if a.Days == nil {
-			return malformed("AbortIncompleteMultipartUpload has DaysAfterInitiation.")
+			return malformed("AbortIncompleteMultipartUpload requires DaysAfterInitiation.")
 		}
 		if r.AbortUploadsAfterDays, err = positive(a.Days, "'DaysAfterInitiation' for AbortIncompleteMultipartUpload action"); err != nil {
 			return err
@@ -140,7 +140,7 @@ func (d *ruleDocument) actions(r *LifecycleRule) (err error) {
 	}
 	if n := d.Noncurrent; n != nil {
 		if n.Days == nil {
-			return malformed("NoncurrentVersionExpiration has NoncurrentDays.")
+			return malformed("NoncurrentVersionExpiration requires NoncurrentDays.")
 		}
 		if r.NoncurrentDays, err = positive(n.Days, "'NoncurrentDays' for NoncurrentVersionExpiration action"); err != nil {
 			return err
@@ -166,7 +166,7 @@ func (d *ruleDocument) actions(r *LifecycleRule) (err error) {
 		r.ExpireMarkers = e.Markers
 	}
 	if given != 1 {
-		return malformed("Expiration has one of Days, Date and ExpiredObjectDeleteMarker.")
+		return malformed("Expiration requires one of Days, Date and ExpiredObjectDeleteMarker.")
 	}
 	r.ExpireAfterDays, err = positive(e.Days, "'Days' for Expiration action")
 	return err
@@ -204,7 +204,7 @@ func (d *filterDocument) filter() (f Filter, err error) {
 	case given == 0:
 		f.Form = formEmpty
 	case given > 1:
-		return f, malformed("A Filter has one condition, or an And of several.")
+		return f, malformed("A Filter must have one condition, or an And of several.")
 	}
 	return f, nil
 }

@@ -36,7 +36,7 @@ type Logging struct {
 }
 
 // ErrLogGrants rejects TargetGrants that would give another user access to log objects.
-var ErrLogGrants = fault.New(fault.NotImplemented, "Log objects have no access control lists: give keys rights on the target bucket.")
+var ErrLogGrants = fault.New(fault.NotImplemented, "Log objects have no access control lists: grant keys permissions on the target bucket.")
 
 // CheckGrantees returns ErrLogGrants if Grants names a user other than the owner.
 func (l *Logging) CheckGrantees(owner string) error {
@@ -71,7 +71,7 @@ const (
 const LoggingName = "logging"
 
 var logging = &definition[*Logging, loggingDocument]{
-	about: About{Name: LoggingName, Title: "A log of requests", Level: feature.Replicas, S3: S3{
+	about: About{Name: LoggingName, Title: "Access logging", Level: feature.Replicas, S3: S3{
 		Query: "logging", Root: "BucketLoggingStatus", Get: "GetBucketLogging", Put: "PutBucketLogging", Status: 200,
 	}},
 	field: func(s *Settings) **Logging { return &s.Logging },
@@ -90,19 +90,19 @@ var logging = &definition[*Logging, loggingDocument]{
 func (l *Logging) validate() error {
 	switch {
 	case l.Bucket == "" || l.Key == "":
-		return invalidRule("Logging needs the bucket that takes the log, and an access key that may write there.")
+		return invalidRule("Logging needs a target bucket, and an access key that may write there.")
 	case len(l.Prefix) > maxLogPrefix || !utf8.ValidString(l.Prefix) || len(l.Bucket)+len(l.BucketID)+len(l.Key) > maxLogPrefix:
 		return invalidRule("The prefix of log objects has at most %d bytes of UTF-8.", maxLogPrefix)
 	case l.Partitioned != "" && l.Partitioned != EventTime && l.Partitioned != DeliveryTime:
-		return malformed("PartitionDateSource is %s or %s", EventTime, DeliveryTime)
+		return malformed("PartitionDateSource must be %s or %s", EventTime, DeliveryTime)
 	case l.Simple && l.Partitioned != "":
-		return malformed("TargetObjectKeyFormat is SimplePrefix or PartitionedPrefix")
+		return malformed("TargetObjectKeyFormat must be SimplePrefix or PartitionedPrefix")
 	case len(l.Grants) > maxLogGrants:
 		return invalidRule("TargetGrants take at most %d bytes.", maxLogGrants)
 	}
 	for _, g := range l.grants() {
 		if !g.Permission.Valid() {
-			return malformed("a Grant has a Permission")
+			return malformed("a Grant requires a Permission")
 		}
 	}
 	return nil
@@ -152,7 +152,7 @@ func (d *logGrants) read() (string, error) {
 		case grantee == "" || g.Grantee.Email != "" || strings.ContainsFunc(grantee, notInHeaderName):
 			return "", ErrLogGrants
 		case !g.Permission.Valid():
-			return "", malformed("a Grant has a Permission")
+			return "", malformed("a Grant requires a Permission")
 		}
 		all = append(all, grantee+"="+string(g.Permission))
 	}
@@ -174,7 +174,7 @@ func (d *loggingDocument) read() (l *Logging, err error) {
 	case e == nil:
 		return nil, nil
 	case e.Bucket == "":
-		return nil, malformed("LoggingEnabled has a TargetBucket")
+		return nil, malformed("LoggingEnabled requires a TargetBucket")
 	}
 	l = &Logging{Bucket: e.Bucket, Prefix: e.Prefix}
 	if f := e.Format; f != nil {

@@ -86,7 +86,7 @@ func ParseTarget(arn string) (t Target, form string, err error) {
 
 // unknownTarget returns the error for an invalid destination ARN.
 func unknownTarget(arn string) error {
-	return invalidRule("Unable to validate the destination %.200q: it is named like arn:hangar:sqs::NAME:webhook, where NAME is one of those that the operator has set up", arn)
+	return invalidRule("Unable to validate the destination %.200q: expected an ARN such as arn:hangar:sqs::NAME:webhook, where NAME is a target that the operator has configured", arn)
 }
 
 // eventNames are the event names of S3 and MinIO. The list includes events that Hangar never emits.
@@ -162,7 +162,7 @@ func (n *Notification) names(event string) bool {
 }
 
 var notifications = &definition[Notifications, notificationDocument]{
-	about: About{Name: "notifications", Title: "A notification of changes", Level: feature.Events, S3: S3{
+	about: About{Name: "notifications", Title: "Event notification", Level: feature.Events, S3: S3{
 		Query: "notification", Root: "NotificationConfiguration", Get: "GetBucketNotificationConfiguration", Put: "PutBucketNotificationConfiguration", Status: 200,
 	}},
 	field:    func(s *Settings) *Notifications { return &s.Notifications },
@@ -213,7 +213,7 @@ func validNotifications(all Notifications) error {
 		case !n.validRuleNames():
 			return invalidRule("filter rule name must be either prefix or suffix")
 		case len(n.Events) == 0:
-			return malformed("a notification has an Event")
+			return malformed("a notification requires an Event")
 		case len(n.Prefix) > object.MaxKeyBytes || len(n.Suffix) > object.MaxKeyBytes:
 			return invalidRule("Size of filter rule value cannot exceed %d bytes in UTF-8 representation", object.MaxKeyBytes)
 		}
@@ -260,7 +260,7 @@ type filterRule struct {
 
 func (d *notificationDocument) read() (all Notifications, err error) {
 	if d.Bridge != nil {
-		return nil, fault.New(fault.Invalid, "There is no EventBridge here: name a target of the operator in a QueueConfiguration.")
+		return nil, fault.New(fault.Invalid, "EventBridge is not supported: use a configured target in a QueueConfiguration.")
 	}
 	for _, q := range slices.Concat(d.Topics, d.Functions) {
 		return nil, unknownTarget(q.Topic + q.Function)

@@ -47,7 +47,7 @@ func (r *Retention) From(t time.Time) time.Time {
 
 func (r *Retention) validate() error {
 	if r.Mode != Governance && r.Mode != Compliance {
-		return malformed("the mode of a retention is %s or %s", Governance, Compliance)
+		return malformed("the retention mode must be %s or %s", Governance, Compliance)
 	}
 	n, most := r.Days, int32(maxRetentionYears*365)
 	if n == nil {
@@ -55,7 +55,7 @@ func (r *Retention) validate() error {
 	}
 	switch {
 	case n == nil || r.Days != nil && r.Years != nil:
-		return malformed("a retention has days or years")
+		return malformed("a retention requires either days or years")
 	case *n < 1:
 		return fault.Wrap(fault.Invalid, ErrArgument, "Default retention period must be a positive integer value.")
 	case *n > most:
@@ -102,7 +102,7 @@ var objectLock = &definition[*ObjectLock, lockDocument]{
 	checkState: func(l *ObjectLock, s *Settings) error {
 		switch {
 		case l == nil && s.ObjectLock != nil:
-			return fault.Wrap(fault.Invalid, ErrState, "Object Lock cannot be taken away from a bucket.")
+			return fault.Wrap(fault.Invalid, ErrState, "Object Lock cannot be disabled on a bucket.")
 		case l != nil && s.Versioning != Enabled:
 			return fault.Wrap(fault.Invalid, ErrState, "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration")
 		}
@@ -110,7 +110,7 @@ var objectLock = &definition[*ObjectLock, lockDocument]{
 	},
 	read: func(d *lockDocument) (*ObjectLock, error) {
 		if d.Enabled != string(Enabled) || d.Rule != nil && d.Rule.Default == nil {
-			return nil, malformed("a rule has a DefaultRetention, and ObjectLockEnabled is %s", Enabled)
+			return nil, malformed("a rule requires a DefaultRetention, and ObjectLockEnabled must be %s", Enabled)
 		}
 		if d.Rule == nil {
 			return &ObjectLock{}, nil

@@ -92,13 +92,13 @@ var ownership = &definition[Ownership, ownershipDocument]{
 	field: func(s *Settings) *Ownership { return &s.Ownership },
 	valid: func(o Ownership) error {
 		if o != OwnerEnforced && !o.HasACLs() {
-			return malformed("ownership is %s, %s or %s", OwnerEnforced, OwnerPreferred, ObjectWriter)
+			return malformed("ownership must be %s, %s or %s", OwnerEnforced, OwnerPreferred, ObjectWriter)
 		}
 		return nil
 	},
 	read: func(d *ownershipDocument) (Ownership, error) {
 		if len(d.Rules) != 1 || d.Rules[0].ObjectOwnership == "" || d.Rules[0].ObjectOwnership == OwnerRemoved {
-			return "", malformed("there is one rule, with an ObjectOwnership")
+			return "", malformed("exactly one rule with an ObjectOwnership is required")
 		}
 		return d.Rules[0].ObjectOwnership, nil
 	},

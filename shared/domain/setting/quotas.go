@@ -18,7 +18,7 @@ var (
 
 func validQuota(n *int64) error {
 	if *n < 0 {
-		return fault.New(fault.Invalid, "a quota is not negative")
+		return fault.New(fault.Invalid, "a quota must not be negative")
 	}
 	return nil
 }

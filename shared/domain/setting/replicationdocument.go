@@ -79,7 +79,7 @@ func (s *switchDocument) read(absent bool) (bool, error) {
 	case s == nil || s.Status == "":
 		return absent, nil
 	case s.Status != switchedOn && s.Status != switchedOff:
-		return false, malformed("a Status is %s or %s", switchedOn, switchedOff)
+		return false, malformed("a Status must be %s or %s", switchedOn, switchedOff)
 	}
 	return s.Status == switchedOn, nil
 }
@@ -93,7 +93,7 @@ func writeSwitch(on bool) *switchDocument {
 
 func (d *replicationDocument) read() (all Replication, err error) {
 	if len(d.Rules) == 0 {
-		return nil, malformed("a replication configuration has a Rule")
+		return nil, malformed("a replication configuration requires a Rule")
 	}
 	for i := range d.Rules {
 		r, err := d.Rules[i].read()
@@ -110,9 +110,9 @@ func (d *replicationRuleDocument) read() (r ReplicationRule, err error) {
 	to := d.Destination
 	switch {
 	case to == nil || d.Status != switchedOn && d.Status != switchedOff:
-		return r, malformed("a rule has a Destination, and the Status %s or %s", switchedOn, switchedOff)
+		return r, malformed("a rule requires a Destination, and the Status %s or %s", switchedOn, switchedOff)
 	case d.Prefix != nil && d.Filter != nil:
-		return r, malformed("a rule has a Prefix or a Filter")
+		return r, malformed("a rule must have either a Prefix or a Filter")
 	case to.Translation != nil || to.Encryption != nil || to.Time != nil && to.Time.Status == switchedOn:
 		return r, fault.New(fault.NotImplemented, "AccessControlTranslation, EncryptionConfiguration and ReplicationTime of a destination are not implemented.")
 	}
@@ -162,7 +162,7 @@ func (d *replicationRuleDocument) selection() (prefix string, tags []Tag, err er
 		}
 		if f.And != nil {
 			if f.And.LargerThan != nil || f.And.SmallerThan != nil {
-				return "", nil, malformed("replication rules do not choose by size")
+				return "", nil, malformed("replication rules cannot filter by size")
 			}
 			prefixes, elements = append(prefixes, f.And.Prefix), append(elements, f.And.Tags...)
 		}
@@ -170,7 +170,7 @@ func (d *replicationRuleDocument) selection() (prefix string, tags []Tag, err er
 	for _, p := range prefixes {
 		if p != nil && *p != "" {
 			if prefix != "" {
-				return "", nil, malformed("a rule has one Prefix")
+				return "", nil, malformed("a rule may have only one Prefix")
 			}
 			prefix = *p
 		}

@@ -50,11 +50,11 @@ var kinds = []Kind{maxBytes, maxObjects, website, lifecycle, cors, versioning, o
 // Invalid; test with errors.Is. An Invalid error that wraps none of these errors becomes
 // InvalidRequest.
 var (
-	ErrMalformed = errors.New("not the document that S3 wants")
+	ErrMalformed = errors.New("malformed S3 document")
 	ErrArgument  = errors.New("invalid argument")
 	ErrTag       = errors.New("invalid tag")
 	// ErrState means that the change conflicts with the bucket's other settings.
-	ErrState = errors.New("not in this state of the bucket")
+	ErrState = errors.New("invalid bucket state")
 )
 
 // malformed returns an error that S3 clients see as MalformedXML.

@@ -7,6 +7,6 @@ import "hangar.example/hangar.git/shared/domain/feature"
 type StaleReads bool
 
 var staleReads = &definition[StaleReads, struct{}]{
-	about: About{Name: "staleReads", Title: "Reading while cut off", Level: feature.Settings},
+	about: About{Name: "staleReads", Title: "Serving stale reads", Level: feature.Settings},
 	field: func(s *Settings) *StaleReads { return &s.StaleReads },
 }

@@ -107,7 +107,7 @@ func (s *TagSet) Read() ([]Tag, error) { return readTags(s.Tags) }
 func readTags(elements []tagElement) (tags []Tag, err error) {
 	for _, t := range elements {
 		if t.Key == nil || t.Value == nil {
-			return nil, malformed("a tag has a Key and a Value")
+			return nil, malformed("a tag requires a Key and a Value")
 		}
 		tags = append(tags, Tag{*t.Key, *t.Value})
 	}

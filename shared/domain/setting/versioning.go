@@ -32,7 +32,7 @@ var versioning = &definition[Versioning, versioningDocument]{
 	field: func(s *Settings) *Versioning { return &s.Versioning },
 	valid: func(v Versioning) error {
 		if v != Enabled && v != Suspended {
-			return malformed("versioning is %s or %s", Enabled, Suspended)
+			return malformed("versioning must be %s or %s", Enabled, Suspended)
 		}
 		return nil
 	},
@@ -41,7 +41,7 @@ var versioning = &definition[Versioning, versioningDocument]{
 		case v != Enabled && s.ObjectLock != nil:
 			return fault.Wrap(fault.Invalid, ErrState, "An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.")
 		case v == Unversioned && s.Versioning != Unversioned:
-			return fault.Wrap(fault.Invalid, ErrState, "Versioning can be suspended, not taken away: the bucket may hold versions.")
+			return fault.Wrap(fault.Invalid, ErrState, "Versioning can be suspended, but not disabled: the bucket may hold versions.")
 		}
 		return nil
 	},
@@ -52,7 +52,7 @@ var versioning = &definition[Versioning, versioningDocument]{
 		case d.Status == nil:
 			return "", fault.Wrap(fault.Invalid, ErrNoStatus, "")
 		case *d.Status != Enabled && *d.Status != Suspended:
-			return "", malformed("versioning is %s or %s", Enabled, Suspended)
+			return "", malformed("versioning must be %s or %s", Enabled, Suspended)
 		}
 		return *d.Status, nil
 	},

@@ -172,14 +172,14 @@ func (d *websiteDocument) read() (*Website, error) {
 	}
 	if d.Error != nil {
 		if w.ErrorDocument = d.Error.Key; w.ErrorDocument == "" {
-			return nil, malformed("an ErrorDocument has a Key")
+			return nil, malformed("an ErrorDocument requires a Key")
 		}
 	}
 	if d.Rules == nil {
 		return w, nil
 	}
 	if len(d.Rules.Rules) == 0 {
-		return nil, malformed("RoutingRules has a RoutingRule")
+		return nil, malformed("RoutingRules requires a RoutingRule")
 	}
 	for i := range d.Rules.Rules {
 		r, err := d.Rules.Rules[i].read()
@@ -201,7 +201,7 @@ func (d *routingRuleDocument) read() (r RoutingRule, err error) {
 		return n
 	}
 	if d.Redirect == nil {
-		return r, malformed("a RoutingRule has a Redirect")
+		return r, malformed("a RoutingRule requires a Redirect")
 	}
 	if c := d.Condition; c != nil {
 		if c.ErrorCode == "" && c.Prefix == "" {

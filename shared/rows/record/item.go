@@ -222,7 +222,7 @@ func DecodeItem(v *metaapi.Value) (causal.Set, error) {
 		return nil, err
 	}
 	if h.Sealed {
-		return nil, fault.New(fault.Invalid, "the values of the item are sealed")
+		return nil, fault.New(fault.Invalid, "the values of the item are encrypted")
 	}
 	return h.Set, h.AddBody(v.Body)
 }

@@ -190,7 +190,7 @@ func readFiles(vars map[string]string, fields []Field) error {
 			continue
 		}
 		if vars[f.Name] != "" {
-			return fmt.Errorf("both %s and %s%s are set: give one", f.Name, f.Name, fileSuffix)
+			return fmt.Errorf("both %s and %s%s are set: set only one", f.Name, f.Name, fileSuffix)
 		}
 		b, err := os.ReadFile(path)
 		if err != nil {

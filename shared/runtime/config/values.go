@@ -37,9 +37,9 @@ func explainParseError(value string, pe env.ParseError) error {
 	case reflect.Bool:
 		return fmt.Errorf("%q is neither true nor false", value)
 	case reflect.Float32, reflect.Float64:
-		return fmt.Errorf("%q is no number such as 0.5", value)
+		return fmt.Errorf("%q is not a number such as 0.5", value)
 	}
-	return fmt.Errorf("%q is no whole number without a unit", value)
+	return fmt.Errorf("%q is not a whole number without a unit", value)
 }
 
 // Bytes is a size, written as a plain number of bytes or with a unit, such as 96MiB.

@@ -57,7 +57,7 @@ func (s *Server) Register(r prometheus.Registerer) {
 	gauge("clients", "Connections of processes to this NATS server.", func() float64 { return float64(s.nats.NumClients()) })
 	gauge("subscriptions", "Subscriptions of processes that this NATS server knows of.", func() float64 { return float64(s.nats.NumSubscriptions()) })
 	gauge("peers", "Other NATS servers that this one is connected to.", func() float64 { return float64(s.nats.NumRemotes()) })
-	gauge("disk_free_bytes", "Free space of the file system that holds the control state; -1 when that cannot be told.", func() float64 {
+	gauge("disk_free_bytes", "Free space of the file system that holds the control state; -1 if unknown.", func() float64 {
 		free, err := freespace.Ask(s.lock.Name())
 		if err != nil {
 			return -1

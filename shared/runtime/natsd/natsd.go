@@ -387,7 +387,7 @@ func (s *Server) Shutdown() {
 	}
 	if s.hurried != "" {
 		if err := syncAll(s.hurried); err != nil {
-			slog.Error("what NATS wrote may be lost if the machine goes down soon", "dir", s.hurried, "error", err)
+			slog.Error("cannot sync the files of NATS: a power failure may lose recent writes", "dir", s.hurried, "error", err)
 		}
 	}
 	_ = s.lock.Close() // a local server has none

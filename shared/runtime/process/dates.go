@@ -35,7 +35,7 @@ func WarnOfDates(h *telemetry.Health, now func() time.Time, dirs ...string) {
 		if !newest.After(clock.Add(dateTolerance)) || time.Since(started) > dateWarningPeriod {
 			return nil
 		}
-		return []string{fmt.Sprintf("the clock says %s, but files in %s are of %s: set the clock if it is behind; if it was ahead once, this ends a day after the start",
+		return []string{fmt.Sprintf("the clock says %s, but files in %s are dated %s: set the clock if it is behind; if it was ahead once, this warning ends a day after the start",
 			clock.UTC().Format(time.DateTime), where, newest.UTC().Format(time.DateTime))}
 	})
 }

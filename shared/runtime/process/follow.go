@@ -23,7 +23,7 @@ func FollowLayout(ctx context.Context, log *slog.Logger, changed func() <-chan s
 			close(ready)
 			first = false
 		case err != nil && ctx.Err() == nil:
-			log.WarnContext(ctx, "the layout is not followed yet", "error", err)
+			log.WarnContext(ctx, "the layout has not been adopted yet", "error", err)
 			again = time.After(layoutRetry)
 		}
 		select {

@@ -26,7 +26,7 @@ func Main[C any](about, version string, run func(ctx context.Context, c C, versi
 		switch {
 		case len(os.Args) == 1:
 		case os.Args[1] == "--help" || os.Args[1] == "-h":
-			fmt.Printf("%s %s %s\n\n%s health [URL] asks the /health of the one that runs here.\n\nIt is configured by the environment:\n\n", name, version, about, name)
+			fmt.Printf("%s %s %s\n\n%s health [URL] checks /health of the local process.\n\nIt is configured by the environment:\n\n", name, version, about, name)
 			return config.Help(os.Stdout, &c)
 		case os.Args[1] == "--version":
 			fmt.Println(version)
@@ -54,7 +54,7 @@ func health(ctx context.Context, url []string) error {
 		return err
 	}
 	if t.OpsAddr == "" {
-		return errors.New("HANGAR_OPS_ADDR is empty: nothing tells the health")
+		return errors.New("HANGAR_OPS_ADDR is empty: there is no health endpoint")
 	}
 	return AskHealth(ctx, healthURL(t.OpsAddr, t.OpsTLSCert != ""))
 }

@@ -30,7 +30,7 @@ type Metrics struct {
 func NewMetrics(r prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "hangar_rpc_request_duration_seconds", Help: "Time that requests of other processes took here, by operation.",
+			Name: "hangar_rpc_request_duration_seconds", Help: "Duration of requests from other processes, by operation.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 4, 9),
 		}, []string{"operation"}),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -87,11 +87,11 @@ func (m *Metrics) revision() float64 {
 type natsMetrics struct{ *Metrics }
 
 var (
-	descConnected  = natsDesc("connected", "Connections to NATS that stand; one to a process of its own, four in the all-in-one server.")
-	descReconnects = natsDesc("reconnects_total", "Times that a connection to NATS had to be made again.")
+	descConnected  = natsDesc("connected", "Open connections to NATS: one in a separate service, four in the all-in-one server.")
+	descReconnects = natsDesc("reconnects_total", "Reconnections to NATS.")
 	descMessages   = natsDesc("messages_total", "Messages received from (in) and sent to (out) NATS.", "direction")
 	descBytes      = natsDesc("bytes_total", "Bytes received from (in) and sent to (out) NATS.", "direction")
-	descWays       = prometheus.NewDesc("hangar_rpc_ways", "Nodes that blocks go to from here, or come from: on connections of their own (direct), or over NATS (nats).", []string{"way"}, nil)
+	descWays       = prometheus.NewDesc("hangar_rpc_ways", "Nodes that this process exchanges blocks with, by transport: direct or nats.", []string{"way"}, nil)
 )
 
 func natsDesc(name, help string, labels ...string) *prometheus.Desc {

@@ -35,7 +35,7 @@ func (d Data) Check(v *control.View) error {
 		return err
 	}
 	if marked && owner.Cluster == v.Cluster.ID {
-		return fault.New(fault.Invalid, "%s is of node %s, and %s of node %s: bring back what belongs together, or begin with an empty directory",
+		return fault.New(fault.Invalid, "%s belongs to node %s, but %s to node %s: restore the matching files, or start with an empty directory",
 			folder, owner.Node, d.Dir, d.Node)
 	}
 	if marked || d.Found() && !d.known(v) {

@@ -89,7 +89,7 @@ func Alone(ctx context.Context, conn *rpc.Conn, n nodeapi.Node, dir string) erro
 			return nil
 		}
 		if late {
-			return fmt.Errorf("%s node %s runs already, and %s is its directory or a copy of it: hangar status says where it runs; for another node begin with an empty directory", n.Service, n.ID, dir)
+			return fmt.Errorf("%s node %s is already running, and %s is its directory or a copy of it: hangar status shows where it runs; for another node, start with an empty directory", n.Service, n.ID, dir)
 		}
 		if err := patience.Sleep(ctx, pollInterval); err != nil {
 			return err

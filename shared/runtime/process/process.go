@@ -31,7 +31,7 @@ import (
 type Config struct {
 	NATS      NATS
 	Telemetry telemetry.Config
-	Zone      string `env:"HANGAR_ZONE" desc:"Zone of this node. It is proposed for the layout, and nodes of the same zone are asked first"`
+	Zone      string `env:"HANGAR_ZONE" desc:"Zone of this node. It is the default for its layout role, and requests prefer nodes in the same zone"`
 	// Ready, unless nil, is called whenever the service has begun to serve.
 	Ready func(nodeapi.Node, *telemetry.Health) `env:"-"`
 }
@@ -44,8 +44,8 @@ type NATS struct {
 	Token    string `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token for NATS, instead of user and password"`
 	CA       string `env:"HANGAR_NATS_CA" desc:"File with the certificates to trust; turns on TLS"`
 	Cert     string `env:"HANGAR_NATS_CERT" desc:"File with this process's certificate, if NATS asks for one"`
-	Key      string `env:"HANGAR_NATS_KEY" desc:"File with the key of that certificate"`
-	Inbox    string `env:"HANGAR_NATS_INBOX" desc:"Prefix of the subjects for answers to this process, if its NATS user may listen on no others"`
+	Key      string `env:"HANGAR_NATS_KEY" desc:"File with the private key of that certificate"`
+	Inbox    string `env:"HANGAR_NATS_INBOX" desc:"Inbox prefix for replies to this process, if its NATS user is restricted to one"`
 	// Setting is the variable that Password is from; empty: its own.
 	Setting string `env:"-"`
 	// Adapt, unless nil, changes the options of each connection. It is for a program that runs
@@ -352,9 +352,9 @@ func (id Identity) teller() func(nodeapi.Status) {
 		}
 		log := id.Log.With("node", id.Node.ID.String())
 		if failing = !failing; failing {
-			log.Warn("a "+id.Node.Service+" node takes no writes", "reason", s.Failing)
+			log.Warn("a "+id.Node.Service+" node refuses writes", "reason", s.Failing)
 		} else {
-			log.Warn("a " + id.Node.Service + " node takes writes again")
+			log.Warn("a " + id.Node.Service + " node accepts writes again")
 		}
 	}
 }

@@ -21,7 +21,7 @@ type Config struct {
 	LogFormat  string     `env:"HANGAR_LOG_FORMAT" envDefault:"text" desc:"Log format: text or json"`
 	OpsAddr    string     `env:"HANGAR_OPS_ADDR" envDefault:":3905" empty:"true" desc:"Address of /health and /metrics; empty turns them off"`
 	OpsTLSCert string     `env:"HANGAR_OPS_TLS_CERT" desc:"File with the certificate of HANGAR_OPS_ADDR; empty serves plain HTTP"`
-	OpsTLSKey  string     `env:"HANGAR_OPS_TLS_KEY" desc:"File with the key of that certificate"`
+	OpsTLSKey  string     `env:"HANGAR_OPS_TLS_KEY" desc:"File with the private key of that certificate"`
 	Pprof      bool       `env:"HANGAR_PPROF" envDefault:"false" desc:"Serve Go profiles at /debug/pprof/ on HANGAR_OPS_ADDR"`
 	// Hostname replaces the operating system's host name in traces, unless it is empty.
 	Hostname string `env:"-"`
@@ -71,7 +71,7 @@ func (i *Instance) Shutdown(ctx context.Context) error { return i.stop(ctx) }
 
 func buildInfo(service, version string) prometheus.Collector {
 	g := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "hangar_build_info", Help: "1, with the version that runs.",
+		Name: "hangar_build_info", Help: "1, with the running version as a label.",
 		ConstLabels: prometheus.Labels{"service": service, "version": version},
 	})
 	g.Set(1)

@@ -57,7 +57,7 @@ func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) strin
 	), host, resource.WithFromEnv())
 	switch {
 	case errors.Is(err, resource.ErrPartialResource):
-		log.WarnContext(ctx, "OTEL_RESOURCE_ATTRIBUTES: traces go without what is not NAME=VALUE", "error", err)
+		log.WarnContext(ctx, "OTEL_RESOURCE_ATTRIBUTES: ignoring entries that are not NAME=VALUE", "error", err)
 	case err != nil:
 		return nil, nil, err
 	}

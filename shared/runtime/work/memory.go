@@ -59,7 +59,7 @@ func openMemory(path string, log *slog.Logger) *memory {
 	m := &memory{path: path, kept: kept{Format: memoryFormat}}
 	if path != "" {
 		if err := m.read(); err != nil {
-			log.Error("variables and tasks begin anew", slog.Any("error", err))
+			log.Error("resetting the stored worker variables and task progress", slog.Any("error", err))
 			m.kept = kept{Format: memoryFormat}
 		}
 	}
@@ -78,7 +78,7 @@ func (m *memory) read() error {
 		return nil
 	}
 	if err == nil && (!st.Mode().IsRegular() || st.Size() > maxMemoryBytes) {
-		return fault.New(fault.Corrupt, "%s is not of this program", m.path)
+		return fault.New(fault.Corrupt, "%s was not written by Hangar", m.path)
 	}
 	text, err := os.ReadFile(m.path)
 	if err != nil {
@@ -88,7 +88,7 @@ func (m *memory) read() error {
 		return fmt.Errorf("%s: %w", m.path, err)
 	}
 	if m.kept.Format != memoryFormat {
-		return fault.New(fault.Invalid, "%s is of the unknown format %d", m.path, m.kept.Format)
+		return fault.New(fault.Invalid, "%s has the unknown format %d", m.path, m.kept.Format)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func replace[V any](m *memory, entries map[string]V, name string, v V) error {
 		if entries[name] = before; !was {
 			delete(entries, name)
 		}
-		return fault.Wrap(fault.StorageFull, err, "%s cannot be kept", name)
+		return fault.Wrap(fault.StorageFull, err, "cannot save %s", name)
 	}
 	return nil
 }

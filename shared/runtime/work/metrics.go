@@ -19,14 +19,14 @@ func newMetrics(service string, s *Set) *metrics {
 	}
 	return &metrics{
 		set:         s,
-		state:       desc("state", "1 for the state that background work is in.", "state"),
-		errors:      desc("errors_total", "Pieces of background work that failed."),
-		row:         desc("consecutive_errors", "Pieces of background work that failed since the last that did not."),
-		queue:       desc("queue_length", "What waits for background work."),
-		failures:    desc("persistent_errors", "What background work keeps as failed, to be tried again."),
-		busy:        desc("busy_seconds_total", "Time that background work took."),
-		rested:      desc("rest_seconds_total", "Time that background work rested for the sake of requests."),
-		tranquility: desc("tranquility_ratio", "How many times as long as it works the work rests."),
+		state:       desc("state", "1 for the current state of a background worker.", "state"),
+		errors:      desc("errors_total", "Failed steps of a background worker."),
+		row:         desc("consecutive_errors", "Consecutive failed steps of a background worker."),
+		queue:       desc("queue_length", "Queue length of a background worker."),
+		failures:    desc("persistent_errors", "Failed items that a background worker will retry."),
+		busy:        desc("busy_seconds_total", "Time that a background worker spent working."),
+		rested:      desc("rest_seconds_total", "Time that a background worker slept to leave capacity for requests."),
+		tranquility: desc("tranquility_ratio", "Tranquility of a background worker: sleep time as a multiple of work time."),
 	}
 }
 

@@ -195,7 +195,7 @@ func (t *Task) notes() (notes []string) {
 	case !k.Next.IsZero():
 		notes = append(notes, "next run "+clock(t.next()))
 	default:
-		notes = append(notes, "next run by order only")
+		notes = append(notes, "next run only on request")
 	}
 	return notes
 }
@@ -403,7 +403,7 @@ func (t *Task) advance(ctx context.Context, run uint64, next Step, err error) (w
 // save keeps how far the run has come. The caller holds mu.
 func (t *Task) save() {
 	if err := t.set.memory.setTask(t.opts.Name, t.kept); err != nil {
-		t.set.log.Warn("how far a task has come is not kept",
+		t.set.log.Warn("cannot save the progress of a task",
 			slog.String("work", t.opts.Name), slog.Any("error", err))
 		return
 	}

@@ -34,7 +34,7 @@ func (s *Set) Variable(v Variable) error {
 	}
 	if value, kept := s.memory.variable(v.Name); kept && v.Set != nil {
 		if err := v.Set(value); err != nil {
-			s.log.Warn("a variable cannot have the value that was kept",
+			s.log.Warn("the saved value of a variable is invalid",
 				slog.String("variable", v.Name), slog.String("value", value), slog.Any("error", err))
 		}
 	}
@@ -50,7 +50,7 @@ func Number(name string, v *atomic.Int64, least, most int64) Variable {
 		Set: func(value string) error {
 			n, err := strconv.ParseInt(value, 10, 64)
 			if err != nil || n < least || n > most {
-				return fault.New(fault.Invalid, "%q is no whole number from %d to %d", value, least, most)
+				return fault.New(fault.Invalid, "%q is not a whole number from %d to %d", value, least, most)
 			}
 			v.Store(n)
 			return nil

@@ -162,7 +162,7 @@ func (s *Set) SetVariable(_ context.Context, name, value string) error {
 	case !found:
 		return fault.New(fault.NotFound, "no variable %q", name)
 	case v.Set == nil:
-		return fault.New(fault.Invalid, "%s can only be read", name)
+		return fault.New(fault.Invalid, "%s is read-only", name)
 	}
 	before := v.Get()
 	switch err := v.Set(value); {
@@ -173,7 +173,7 @@ func (s *Set) SetVariable(_ context.Context, name, value string) error {
 	}
 	if err := s.memory.setVariable(name, v.Get()); err != nil {
 		if undone := v.Set(before); undone != nil {
-			s.log.Error("a variable has a value that is not kept", "variable", name, "error", undone)
+			s.log.Error("cannot save the value of a variable", "variable", name, "error", undone)
 		}
 		return err
 	}

@@ -32,7 +32,7 @@ type Files struct {
 // Validate reports settings of which only one is there.
 func (f Files) Validate() error {
 	if (f.Cert == "") != (f.Key == "") {
-		return fmt.Errorf("%[1]s_CERT and %[1]s_KEY go together: set both or none", f.Setting)
+		return fmt.Errorf("%[1]s_CERT and %[1]s_KEY must be set together", f.Setting)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ const LifetimeMetric = "hangar_certificate_lifetime_seconds"
 // newValidity exports Metric and LifetimeMetric. A missing certificate counts as expired.
 func newValidity(setting string, leaf func() *x509.Certificate) prometheus.Collector {
 	labels := prometheus.Labels{"setting": setting}
-	expiry := prometheus.NewDesc(Metric, "When the certificate that a listener shows expires, in Unix seconds.", nil, labels)
+	expiry := prometheus.NewDesc(Metric, "When a listener's certificate expires, in Unix seconds.", nil, labels)
 	lifetime := prometheus.NewDesc(LifetimeMetric, "Length of the validity period of a listener's certificate.", nil, labels)
 	return prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
 		var start, end int64

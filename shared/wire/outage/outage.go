@@ -53,7 +53,7 @@ type Zone struct {
 
 // Error returns a message for users, which docs/operations/geo.md explains.
 func (o *Outage) Error() string {
-	return fmt.Sprintf("%s is cut off: no answer from %s. What is stored is safe, and requests work again once the line is back. Buckets with stale reads can be read meanwhile.",
+	return fmt.Sprintf("%s is cut off: no answer from %s. Stored data is safe, and requests work again once the link is back. Buckets with stale reads can be read meanwhile.",
 		o.Home, o.names())
 }
 

@@ -57,8 +57,8 @@ type Copied struct {
 var (
 	// ErrCorrupted means that the content of a copy differed from the original. The corrupt copy is
 	// removed.
-	ErrCorrupted = errors.New("the content was changed on its way: it does not match its ETag")
-	errBuried    = errors.New("the target has accepted the write, but another version stays on top")
+	ErrCorrupted = errors.New("the content was changed in transit: it does not match its ETag")
+	errBuried    = errors.New("the target has accepted the write, but another version remains current")
 )
 
 // Copy writes an object version into the bucket. The store verifies each request by a checksum. If

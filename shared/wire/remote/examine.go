@@ -96,7 +96,7 @@ func (b *Bucket) Examine(ctx context.Context, prefix string, hadVersions bool) (
 		return can, err
 	}
 	if b.replicas.Store(can.Replicas); fromHangar(h) && can.Versions && !can.Replicas {
-		return can, &Error{Message: "the target is a Hangar that takes no replicas yet: upgrade all of its processes"}
+		return can, &Error{Message: "the target is a Hangar that does not accept replicas yet: upgrade all of its processes"}
 	}
 	if can.Versions && !can.Replicas { // copies are then found by listing versions
 		_, err := b.Pages(Query{Prefix: prefix, Versions: true, FirstPage: 1}).Next(ctx)

@@ -92,7 +92,7 @@ func Open(a Address) (*Bucket, error) {
 	if a.Authority != "" {
 		trusted := x509.NewCertPool()
 		if !trusted.AppendCertsFromPEM([]byte(a.Authority)) {
-			return nil, fault.New(fault.Invalid, "the authority holds no certificate in PEM")
+			return nil, fault.New(fault.Invalid, "the CA file holds no PEM certificate")
 		}
 		t.TLSClientConfig = &tls.Config{RootCAs: trusted, MinVersion: tls.VersionTLS12}
 	}

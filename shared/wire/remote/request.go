@@ -200,13 +200,13 @@ func (b *Bucket) read(ctx context.Context, r *request, root string, into any) (h
 	}
 	if found := rootOf(out.body); found != root && found != "Error" && r.method == http.MethodGet && len(out.body) > 0 {
 		// Some stores ignore a subresource that they do not know, and return the object or a listing.
-		return out.header, &Error{Status: http.StatusNotImplemented, Code: "NotImplemented", Message: "the response is no " + root}
+		return out.header, &Error{Status: http.StatusNotImplemented, Code: "NotImplemented", Message: "the response is not a valid " + root}
 	} else if found == "Error" {
 		return out.header, parseError(http.StatusInternalServerError, out.header, out.body)
 	}
 	if len(out.body) > 0 || r.method != http.MethodGet {
 		if err := xml.Unmarshal(out.body, into); err != nil {
-			return out.header, transportError(fmt.Errorf("the response is no %s: %w", root, err))
+			return out.header, transportError(fmt.Errorf("the response is not a valid %s: %w", root, err))
 		}
 	}
 	return out.header, nil

@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	errLost   = fault.New(fault.Indeterminate, "the connection to NATS was lost before an answer came")
+	errLost   = fault.New(fault.Indeterminate, "the connection to NATS was lost before a response arrived")
 	errNobody = fault.New(fault.Unavailable, "no node listens")
 )
 
@@ -46,7 +46,7 @@ func (c *Conn) Call(ctx context.Context, t Target, m Message) (Message, error) {
 		return true
 	})
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return Message{}, fault.Wrap(fault.Indeterminate, err, "no answer came in time")
+		return Message{}, fault.Wrap(fault.Indeterminate, err, "timed out waiting for a response")
 	}
 	if err != nil {
 		return Message{}, err

@@ -185,7 +185,7 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 		defer cancel()
 	}
 	if o.InboxPrefix != "" && !strings.HasPrefix(o.InboxPrefix, inboxes) {
-		return nil, fmt.Errorf("the prefix of answers %q does not begin with %s", o.InboxPrefix, inboxes)
+		return nil, fmt.Errorf("the inbox prefix %q does not begin with %s", o.InboxPrefix, inboxes)
 	}
 	h := newHome(o.URL)
 	if o.InProcess != nil {

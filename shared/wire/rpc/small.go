@@ -23,7 +23,7 @@ import (
 const maxSmallBytes = stream.MaxHeadBytes - 4<<10
 
 var (
-	errConnClosed = fault.New(fault.Indeterminate, "the connection was cut before an answer came")
+	errConnClosed = fault.New(fault.Indeterminate, "the connection was lost before a response arrived")
 	errTooLong    = fault.New(fault.Invalid, "the answer does not fit into a frame")
 )
 

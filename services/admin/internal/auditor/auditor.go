@@ -86,7 +86,7 @@ func (a *Auditor) spoolPath() string { return filepath.Join(a.o.Dir, spoolFile) 
 
 // errNotReady is wrapped by the errors of Auditor.ready. The readiness check needs no I/O, so it is
 // cheap to repeat.
-var errNotReady = errors.New("the metadata takes no entries yet")
+var errNotReady = errors.New("the metadata service does not accept entries yet")
 
 // ready returns an error if the metadata service cannot store entries yet.
 func (a *Auditor) ready() error {
@@ -119,7 +119,7 @@ func (a *Auditor) spool(create bool) {
 		err = os.Remove(a.spoolPath())
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		a.o.Log.Warn("entries of the audit log wait in memory only", "error", err)
+		a.o.Log.Warn("audit log entries are queued in memory only", "error", err)
 	}
 }
 

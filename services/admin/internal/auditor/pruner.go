@@ -63,7 +63,7 @@ func (p *Pruner) Run(ctx context.Context) error {
 			last, err = time.Now(), errors.Join(err, p.RecordStorage(ctx))
 		}
 		if served = requests; err != nil && ctx.Err() == nil {
-			p.o.Log.WarnContext(ctx, "the audit log and usage could not be tidied", "error", err)
+			p.o.Log.WarnContext(ctx, "cannot prune the audit log and the usage records", "error", err)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func (p *Pruner) Prune(ctx context.Context) (failed error) {
 		}
 		missed, err := l.Prune(ctx, p.o.Rows, before, p.Bytes)
 		if failed = errors.Join(failed, err); len(missed) > 0 {
-			p.o.Log.ErrorContext(ctx, "entries of the audit log were removed before all targets had taken them", "log", l, "targets", missed)
+			p.o.Log.ErrorContext(ctx, "entries of the audit log were removed before all targets had received them", "log", l, "targets", missed)
 		}
 	}
 	if now.IsZero() {

@@ -93,7 +93,7 @@ func (s *Service) ReadBlock(ctx context.Context, h object.Hash) ([]byte, error) 
 	}
 	plain, err := s.Blocks.Get(ctx, h)
 	if fault.Is(err, fault.Corrupt) {
-		return nil, fault.Wrap(fault.NotFound, err, "every copy is damaged")
+		return nil, fault.Wrap(fault.NotFound, err, "every replica is corrupt")
 	}
 	return plain, err
 }

@@ -159,7 +159,7 @@ func (s *Service) listObject(ctx context.Context, at versions.Location, head, pl
 func parseCursor(b []byte) (*record.VersionName, error) {
 	var place record.VersionName
 	if len(b) != 8+len(place.Unique) {
-		return nil, fault.New(fault.Invalid, "continue a listing of versions with the field next of the last answer")
+		return nil, fault.New(fault.Invalid, "continue a listing of versions with the field next of the previous response")
 	}
 	place.Serial = binary.BigEndian.Uint64(b)
 	copy(place.Unique[:], b[8:])

@@ -50,7 +50,7 @@ const OriginParam = "x-hangar-origin"
 func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string, a S3Request, now time.Time) (string, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return "", fault.New(fault.Invalid, "the address of S3 has to begin with http:// or https://, and name a host")
+		return "", fault.New(fault.Invalid, "the S3 URL must begin with http:// or https://, and include a host")
 	}
 	switch a.Method {
 	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete:
@@ -58,7 +58,7 @@ func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string
 		return "", fault.New(fault.Invalid, "a presigned URL is for GET, HEAD, PUT, POST or DELETE")
 	}
 	if a.Seconds < 0 || a.Seconds > maxSeconds {
-		return "", fault.New(fault.Invalid, "a link works for a week at most")
+		return "", fault.New(fault.Invalid, "a presigned URL is valid for at most a week")
 	}
 	if a.Seconds == 0 {
 		a.Seconds = DefaultSeconds
@@ -87,7 +87,7 @@ func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string
 	}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping, o.DisableHeaderHoisting = true, true })
 	link, _, err := signer.PresignHTTP(ctx, aws.Credentials{AccessKeyID: keyID, SecretAccessKey: secret}, r, "UNSIGNED-PAYLOAD", "s3", region, now)
-	return link, fault.Wrap(fault.Internal, err, "sign a link")
+	return link, fault.Wrap(fault.Internal, err, "presign a URL")
 }
 
 // escape percent-encodes an object key for an S3 path, and leaves its slashes unchanged.

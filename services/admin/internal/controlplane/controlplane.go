@@ -99,7 +99,7 @@ func (p *Plane) Run(ctx context.Context) error {
 		return nil //nolint:nilerr // it fails only at shutdown
 	}
 	if err := p.IAM.RecomputeAll(ctx); err != nil {
-		p.Log.WarnContext(ctx, "not all users have the policies that are attached to them and their groups", "error", err)
+		p.Log.WarnContext(ctx, "cannot apply the attached policies to all users", "error", err)
 	}
 	return p.Buckets.Run(ctx)
 }

@@ -72,7 +72,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 
 func markApplied(c call, in adminv2.AppliedChange) (done adminv2.Done, _ error) {
 	if in.File == "" || (in.BucketID == "") == (in.AccessKeyID == "") {
-		return done, invalid("give file, and either bucketId or accessKeyId")
+		return done, invalid("specify file, and either bucketId or accessKeyId")
 	}
 	if err := c.s.ops.Machines.CheckControl(c.ctx); err != nil {
 		return done, err

@@ -31,10 +31,10 @@ func auditOperations() []operation {
 		read("ListAuditEntries", tagCluster, "A page of the audit log, oldest first. An extension.", listAuditEntries,
 			openapi.Parameter{Name: "log", Summary: "changes (to the cluster, the default) or requests (of clients)."}, since, until, bucket,
 			openapi.Parameter{Name: "who", Summary: "Only this access key or admin token (id or name), or this address."},
-			openapi.Parameter{Name: "operation", Summary: "Only operations whose names begin like this."}, ofPrefix,
+			openapi.Parameter{Name: "operation", Summary: "Only operations with this name prefix."}, ofPrefix,
 			openapi.Parameter{Name: "failed", Type: "boolean", Summary: "Only requests that failed; true only."}, afterKey),
-		read("GetUsage", tagCluster, "Requests, traffic and stored bytes by access key, bucket and time; of the last 30 days unless since says otherwise. An extension.", getUsage,
-			openapi.Parameter{Name: "by", Summary: "What to tell apart, with commas between: key, bucket, and hour or day. Without it there is one row."},
+		read("GetUsage", tagCluster, "Requests, traffic and stored bytes by access key, bucket and time; by default for the last 30 days. An extension.", getUsage,
+			openapi.Parameter{Name: "by", Summary: "Fields to group by, comma separated: key, bucket, and hour or day. Without it there is one row."},
 			since, until, bucket, openapi.Parameter{Name: "key", Summary: "Only this access key: an id or a name."}),
 	}
 }
@@ -45,7 +45,7 @@ func timeRange(c call) (since, until time.Time, err error) {
 	for name, t := range map[string]*time.Time{"since": &since, "until": &until} {
 		if text := c.Query(name); text != "" {
 			if *t, err = time.Parse(time.RFC3339, text); err != nil {
-				return since, until, invalid("the parameter " + name + " is a time such as 2027-01-31T12:00:00Z")
+				return since, until, invalid("the parameter " + name + " must be a time such as 2027-01-31T12:00:00Z")
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func timeRange(c call) (since, until time.Time, err error) {
 func listAuditEntries(c call) (out adminv2.AuditEntries, err error) {
 	log, ok := map[string]audit.Log{"": audit.Changes, "changes": audit.Changes, "requests": audit.Requests}[c.Query("log")]
 	if !ok {
-		return out, invalid("the parameter log is changes or requests")
+		return out, invalid("the parameter log must be changes or requests")
 	}
 	f := audit.Filter{Who: c.Query("who"), Bucket: c.Query("bucket"), Prefix: c.Query("prefix"), Operation: c.Query("operation"), Failed: c.Query("failed") == "true"}
 	if f.Since, f.Until, err = timeRange(c); err != nil {
@@ -89,7 +89,7 @@ func usageQuery(c call) (q usage.Query, err error) {
 		q.From = kept
 	}
 	if !q.From.Before(q.Until) {
-		return q, invalid("no usage is kept of that time: hours are kept for 8 days, and days for 400")
+		return q, invalid("no usage records for that period: hourly records are kept for 8 days, and daily records for 400")
 	}
 	return q, nil
 }

@@ -74,7 +74,7 @@ func (s *Server) admitSession(ctx context.Context, c *fiber.Ctx, operation strin
 	session, ok := s.session(c)
 	switch {
 	case !ok && operation == ownToken:
-		return nil, invalid("give the token that this is about: Authorization: Bearer TOKEN")
+		return nil, invalid("send the token to inspect: Authorization: Bearer TOKEN")
 	case !ok || session.Kind == console.ByKey:
 		return nil, accessDenied
 	case session.Kind == console.ByConfigured:

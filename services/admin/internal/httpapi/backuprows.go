@@ -87,8 +87,8 @@ func importRows(c call, in adminapi.RowsImport) (out adminapi.ImportedRows, err 
 var ownerParams = []openapi.Parameter{
 	inBucket, ofKey,
 	{Name: "version", Required: true, Summary: "The id of the object's version."},
-	{Name: "manifest", Required: true, Summary: "The id of the list that has the block."},
-	{Name: "part", Type: "integer", Summary: "The number of the part, of an object in parts."},
+	{Name: "manifest", Required: true, Summary: "The id of the manifest that references the block."},
+	{Name: "part", Type: "integer", Summary: "The part number, for a multipart object."},
 }
 
 func blockOwner(o adminapi.BlockOwner) (out blockapi.Owner, err error) {
@@ -102,7 +102,7 @@ func blockOwner(o adminapi.BlockOwner) (out blockapi.Owner, err error) {
 	}
 	out.Manifest = object.ManifestID(manifest)
 	if !object.ValidKey(o.Key) || o.Part < 0 {
-		return out, invalid("give the key of an object, and the number of a part")
+		return out, invalid("an object key and a part number are required")
 	}
 	return out, nil
 }

@@ -7,7 +7,7 @@ import (
 
 func setZoneLimit(c call, in adminv2.ZoneLimit) (none adminv2.ZoneLimits, _ error) {
 	if in.Zone == "" {
-		return none, invalid("give a zone")
+		return none, invalid("zone is required")
 	}
 	if err := c.applied(c.s.ops.Layouts.SetLine(c.ctx, in.Zone, in.Line)); err != nil {
 		return none, err

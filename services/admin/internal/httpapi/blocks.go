@@ -32,7 +32,7 @@ func listBlockErrors(c call) (adminv2.PerNode[[]adminv2.BlockError], error) {
 // getBlockInfo leaves out nodes that do not know the block when it asks several.
 func getBlockInfo(c call, in adminv2.WhichBlock) (out adminv2.PerNode[adminv2.BlockInfo], err error) {
 	if in.BlockHash == nil {
-		return out, invalid("give a blockHash")
+		return out, invalid("blockHash is required")
 	}
 	several := severalServices(c)
 	return ask(c, ops.BlockServiceOnly, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (adminv2.BlockInfo, error) {
@@ -59,7 +59,7 @@ func parseHashes(in []string) ([]object.Hash, error) {
 
 func retryBlockResync(c call, in adminv2.RetryBlocks) (out adminv2.PerNode[adminv2.RetriedBlocks], err error) {
 	if in.All == (in.BlockHashes != nil) {
-		return out, invalid("give either all or blockHashes")
+		return out, invalid("specify either all or blockHashes")
 	}
 	if err := tooMany(len(in.BlockHashes)); err != nil {
 		return out, err
@@ -72,7 +72,7 @@ func retryBlockResync(c call, in adminv2.RetryBlocks) (out adminv2.PerNode[admin
 		}
 		n, err := r.RetryBlocks(ctx, hashes)
 		if err == nil && n == 0 && !in.All {
-			return none, fault.New(missing, "none of these blocks is in error here")
+			return none, fault.New(missing, "none of these blocks has a resync error on this node")
 		}
 		return adminv2.RetriedBlocks{Count: n}, err
 	})
@@ -101,7 +101,7 @@ func cleanupIncompleteUploads(c call, in adminv2.OlderThan) (out adminv2.Cleaned
 	}
 	const century = int64(100 * 365 * 24 * time.Hour / time.Second)
 	if in.OlderThanSecs == nil || *in.OlderThanSecs < 0 {
-		return out, invalid("give olderThanSecs, which is not negative")
+		return out, invalid("olderThanSecs is required and must not be negative")
 	}
 	out.UploadsDeleted, err = c.s.ops.Buckets.CleanUploads(c.ctx, id, time.Duration(min(*in.OlderThanSecs, century))*time.Second)
 	return out, err

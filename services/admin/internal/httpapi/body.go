@@ -50,7 +50,7 @@ func decode(b []byte, into any) error {
 	}
 	want := map[reflect.Kind]string{
 		reflect.String: "a string", reflect.Bool: "true or false", reflect.Slice: "a list", reflect.Struct: "an object", reflect.Map: "an object",
-		reflect.Int: "a whole number", reflect.Int64: "a whole number", reflect.Uint64: "a whole number from 0 on", reflect.Float64: "a number",
+		reflect.Int: "a whole number", reflect.Int64: "a whole number", reflect.Uint64: "a non-negative integer", reflect.Float64: "a number",
 	}[wrong.GoType.Kind()]
 	not := map[jsontext.Kind]string{'"': "a string", '0': "a number", '{': "an object", '[': "a list", 't': "true", 'f': "false"}[wrong.JSONKind]
 	return errors.New(cmp.Or(field, "it") + " has to be " + cmp.Or(want, "something else") + ", not " + not)

@@ -126,13 +126,13 @@ func deleteBucket(c call, _ nothing) (nothing, error) {
 func parseWebsite(w adminv2.WebsiteAccess) (none setting.Change, _ error) {
 	switch {
 	case w.Enabled == nil:
-		return none, invalid("websiteAccess: give enabled")
+		return none, invalid("websiteAccess: enabled is required")
 	case !*w.Enabled && (w.IndexDocument != nil || w.ErrorDocument != nil || len(w.RoutingRules) > 0):
-		return none, invalid("websiteAccess: documents and rules are given only with enabled")
+		return none, invalid("websiteAccess: documents and rules require enabled: true")
 	case !*w.Enabled:
 		return setting.Change{Name: "website"}, nil
 	case w.IndexDocument == nil:
-		return none, invalid("websiteAccess: give an indexDocument")
+		return none, invalid("websiteAccess: indexDocument is required")
 	}
 	document := map[string]any{"IndexDocument": map[string]any{"Suffix": *w.IndexDocument}}
 	if w.ErrorDocument != nil && *w.ErrorDocument != "" {
@@ -202,9 +202,9 @@ func parseSettings(in adminv2.BucketUpdate, there setting.Lifecycle) (changes []
 func checkPermissions(in adminv2.PermissionChange) error {
 	switch {
 	case in.AccessKeyID == "":
-		return invalid("give an accessKeyId")
+		return invalid("accessKeyId is required")
 	case in.Permissions == nil:
-		return invalid("give permissions, such as {\"read\": true}")
+		return invalid("specify permissions, such as {\"read\": true}")
 	}
 	return nil
 }
@@ -261,7 +261,7 @@ func parseAlias(a adminv2.AliasChange) (id object.BucketID, keyID, name string, 
 	case global == "" && local != "" && keyID != "":
 		return id, keyID, local, nil
 	}
-	return id, "", "", invalid("give either globalAlias, or localAlias and accessKeyId")
+	return id, "", "", invalid("specify either globalAlias, or localAlias and accessKeyId")
 }
 
 func addBucketAlias(c call, in adminv2.AliasChange) (none adminv2.BucketInfo, _ error) {

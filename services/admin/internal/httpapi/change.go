@@ -77,7 +77,7 @@ func versionOf(a adminv2.AtVersion, missing string) (uint64, error) {
 }
 
 func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.SkippedNodes, _ error) {
-	version, err := versionOf(in.AtVersion, "give the version that is under way")
+	version, err := versionOf(in.AtVersion, "specify the version of the running change")
 	if l := c.s.ops.View().Layout; err == nil && (l == nil || l.Change == nil) {
 		err = invalid("no layout change is under way")
 	}
@@ -92,7 +92,7 @@ func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.Skip
 }
 
 func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.ClusterLayout, _ error) {
-	version, err := versionOf(in, "give the version that is under way")
+	version, err := versionOf(in, "specify the version of the running change")
 	if err != nil {
 		return none, err
 	}

@@ -304,7 +304,7 @@ func (s *Server) checkCredentials(in *signIn) (kind console.Kind, id string, err
 	k, _ := v.UsableKey(in.AccessKeyID, now)
 	same := k != nil && subtle.ConstantTimeCompare([]byte(k.Secret), []byte(in.SecretAccessKey)) == 1
 	if !same {
-		err = &apiError{http.StatusForbidden, "AccessDenied", "there is no such access key, its secret is another one, or it has expired"}
+		err = &apiError{http.StatusForbidden, "AccessDenied", "the access key or secret is wrong, or the key has expired"}
 	}
 	return console.ByKey, in.AccessKeyID, err
 }

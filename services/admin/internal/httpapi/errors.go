@@ -24,7 +24,7 @@ func (e *apiError) Error() string { return e.code + ": " + e.msg }
 var accessDenied = &apiError{http.StatusForbidden, "AccessDenied", "a valid bearer token for this operation is needed"}
 
 var cutOff = &apiError{http.StatusServiceUnavailable, "ServiceUnavailable",
-	"this admin server is cut off from NATS and cannot tell whether the token was revoked: use another server, or the token of its configuration"}
+	"this admin server is disconnected from NATS and cannot tell whether the token was revoked: use another server, or the token of its configuration"}
 
 func invalid(msg string) error {
 	return &apiError{http.StatusBadRequest, "InvalidRequest", msg}
@@ -82,7 +82,7 @@ func classify(err error) *apiError {
 	if g, ok := general[fault.KindOf(err)]; ok {
 		return &apiError{g.status, g.code, message(err)}
 	}
-	return &apiError{http.StatusInternalServerError, "InternalError", "an internal error occurred; the log of the admin service says more"}
+	return &apiError{http.StatusInternalServerError, "InternalError", "an internal error occurred; see the log of the admin service"}
 }
 
 // message is what an error says to people: the outermost message and, where

@@ -7,9 +7,9 @@ func eventOperations() []operation {
 	return []operation{
 		write("SendTestAlert", tagCluster, "Sends a test message to the alert destinations of this process, and a heartbeat. An extension.",
 			func(c call, _ nothing) ([]adminv2.AlertDelivery, error) { return c.s.alerts.Test(c.ctx) }),
-		read("ListEventRoutes", tagCluster, "Which programs are to hear of changes in buckets, and what they have yet to take. An extension.", listEventRoutes),
-		auditBody(write("SendTestEvent", tagCluster, "Sends a program that takes events a test. An extension.", sendTestEvent)),
-		auditBody(write("DropEvents", tagCluster, "Throws away events that wait for a target, which then never hears of them. An extension.", dropEvents)),
+		read("ListEventRoutes", tagCluster, "The notification targets of buckets, and their queued events. An extension.", listEventRoutes),
+		auditBody(write("SendTestEvent", tagCluster, "Sends a test event to a target. An extension.", sendTestEvent)),
+		auditBody(write("DropEvents", tagCluster, "Permanently discards events that are queued for a target. An extension.", dropEvents)),
 	}
 }
 
@@ -19,7 +19,7 @@ func listEventRoutes(c call) (adminv2.EventRoutes, error) {
 
 func dropEvents(c call, in adminv2.EventsToDrop) (out adminv2.DroppedEvents, err error) {
 	if in.Target == "" || in.Bucket == "" {
-		return out, invalid("give a target and a bucket")
+		return out, invalid("target and bucket are required")
 	}
 	out.Dropped, out.More, err = c.s.ops.Notifications.DropEvents(c.ctx, in.Target, in.Bucket, in.Key)
 	return out, err
@@ -27,7 +27,7 @@ func dropEvents(c call, in adminv2.EventsToDrop) (out adminv2.DroppedEvents, err
 
 func sendTestEvent(c call, in adminv2.TestEvent) (adminv2.Done, error) {
 	if in.Target == "" {
-		return adminv2.Done{}, invalid("give a target")
+		return adminv2.Done{}, invalid("target is required")
 	}
 	return adminv2.Done{}, c.s.ops.Notifications.TestEvent(c.ctx, in.Target)
 }

@@ -27,7 +27,7 @@ func (s *Server) health(c *fiber.Ctx) error {
 	case h.Status == problems.Unavailable: // 200, so that load balancers keep sending reads
 		headline = "Hangar serves reads and refuses writes"
 	case h.Status == problems.Degraded:
-		headline = "Hangar serves requests, but something is wrong"
+		headline = "Hangar serves requests, but is degraded"
 	}
 	public := true
 	if bearer(c) != "" {

@@ -14,13 +14,13 @@ func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
 		return out, err
 	}
 	if in.AccessKeyID == "" || in.SecretAccessKey == "" {
-		return out, invalid("give accessKeyId and secretAccessKey of the first key")
+		return out, invalid("specify accessKeyId and secretAccessKey of the first key")
 	}
 	first := setup.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: "first", Bucket: in.Bucket}
 	for _, n := range in.Nodes {
 		id, err := object.ParseNodeID(n.ID)
 		if err != nil {
-			return out, invalid(fmt.Sprintf("%.100q is no id of a node", n.ID))
+			return out, invalid(fmt.Sprintf("%.100q is not a node id", n.ID))
 		}
 		first.Roles = append(first.Roles, catalog.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
 	}

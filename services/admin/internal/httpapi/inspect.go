@@ -15,7 +15,7 @@ func inspectObject(c call) (out adminv2.InspectedObject, err error) {
 	}
 	key := c.Query("key")
 	if key == "" || len(key) > object.MaxKeyBytes {
-		return out, invalid(fmt.Sprintf("give a key, of at most %d bytes", object.MaxKeyBytes))
+		return out, invalid(fmt.Sprintf("specify a key of at most %d bytes", object.MaxKeyBytes))
 	}
 	versions, err := c.s.ops.Objects.Inspect(c.ctx, id, key)
 	if err != nil {

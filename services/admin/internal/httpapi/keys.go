@@ -55,7 +55,7 @@ func findKey(v *control.View, pattern string) (found *catalog.Key, err error) {
 			continue
 		}
 		if found != nil {
-			return nil, invalid(fmt.Sprintf("several keys match %s, among them %s and %s: give the id", pattern, found.ID, k.ID))
+			return nil, invalid(fmt.Sprintf("several keys match %s, among them %s and %s: specify the id", pattern, found.ID, k.ID))
 		}
 		found = k
 	}
@@ -71,9 +71,9 @@ func folderPolicy(v *control.View, f adminv2.KeyFolder) (json.RawMessage, error)
 	case v.Bucket(id) == nil:
 		return nil, catalog.NoSuchBucket(f.BucketID)
 	case !f.Read && !f.Write:
-		return nil, invalid("folder: give read, write or both")
+		return nil, invalid("folder: specify read, write or both")
 	case strings.ContainsAny(f.Prefix, "*?$"):
-		return nil, invalid("folder: a prefix is no pattern, and cannot have any of * ? $")
+		return nil, invalid("folder: a prefix is not a pattern, and cannot contain * ? $")
 	}
 	return policy.Folder{Part: policy.Part{Bucket: id.Long(), Prefix: f.Prefix}, Read: f.Read, Write: f.Write}.Policy(), nil
 }
@@ -89,7 +89,7 @@ func parseKeyChange(v *control.View, k adminv2.KeyChange) (keys.KeyChange, error
 	}
 	if k.Folder != nil {
 		if len(k.Policy) > 0 {
-			return c, invalid("give either a folder or a policy")
+			return c, invalid("specify either a folder or a policy")
 		}
 		var err error
 		if k.Policy, err = folderPolicy(v, *k.Folder); err != nil {

@@ -82,13 +82,13 @@ func parseRole(r adminv2.RoleChange) (none layouts.StagedRole, _ error) {
 	if node, err := object.ParseNodeID(id); err == nil {
 		id = node.Long()
 	} else if !wellFormed.MatchString(id) {
-		return none, invalid(fmt.Sprintf("%.100q is no id of a node: it has 64 digits, 0 to 9 and a to f", r.ID))
+		return none, invalid(fmt.Sprintf("%.100q is not a node id: expected 64 hexadecimal digits", r.ID))
 	}
 	switch {
 	case r.Remove != nil && *r.Remove:
 		return layouts.StagedRole{ID: id, Remove: true}, nil
 	case r.Remove != nil || r.Zone == nil:
-		return none, invalid("node " + r.ID + ": give a zone, or remove: true")
+		return none, invalid("node " + r.ID + ": specify a zone, or remove: true")
 	}
 	return layouts.StagedRole{ID: id, Service: r.Service, Zone: *r.Zone, CapacityBytes: r.Capacity, Tags: r.Tags, Witness: r.Witness}, nil
 }
@@ -110,7 +110,7 @@ func previewClusterLayoutChanges(c call, _ nothing) (adminv2.LayoutPreview, erro
 }
 
 func applyClusterLayout(c call, in adminv2.AtVersion) (none adminv2.AppliedLayout, _ error) {
-	version, err := versionOf(in, "give the version that applying leads to: the current one plus one")
+	version, err := versionOf(in, "specify the new version: the current version plus one")
 	if err != nil {
 		return none, err
 	}

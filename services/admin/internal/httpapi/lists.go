@@ -36,7 +36,7 @@ func page[T any](c call, all []T, id func(T) string) ([]T, error) {
 	if text := c.Query("limit"); text != "" {
 		var err error
 		if limit, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return nil, invalid(fmt.Sprintf("limit has to be a number from 0 on, not %q", text))
+			return nil, invalid(fmt.Sprintf("limit must be a non-negative integer, not %q", text))
 		}
 	}
 	return all[:min(limit, uint64(len(all)))], nil
@@ -56,7 +56,7 @@ func findByIDs[T any](c call, find func(id string) *T) (found []*T, ok bool, err
 	}
 	ids := strings.Split(c.Query("ids"), ",")
 	if len(ids) > maxIDs {
-		return nil, true, invalid(fmt.Sprintf("ids names %d, of at most %d", len(ids), maxIDs))
+		return nil, true, invalid(fmt.Sprintf("ids has %d entries, but the limit is %d", len(ids), maxIDs))
 	}
 	for _, id := range ids {
 		if x := find(id); x != nil {

@@ -77,9 +77,9 @@ func look[T any](c call, describe func(ops.Node) T) (adminv2.PerNode[T], error) 
 		case n.Up:
 			out.Success[n.ID.Long()] = describe(n)
 		case n.LastSeen.IsZero():
-			out.Error[n.ID.Long()] = "the node was not heard of"
+			out.Error[n.ID.Long()] = "the node has never been seen"
 		default:
-			out.Error[n.ID.Long()] = "the node is down; last heard of at " + n.LastSeen.UTC().Format(time.RFC3339)
+			out.Error[n.ID.Long()] = "the node is down; last seen at " + n.LastSeen.UTC().Format(time.RFC3339)
 		}
 	}
 	return out, nil
@@ -133,14 +133,14 @@ func getNodeStatistics(c call) (adminv2.PerNode[adminv2.NodeStatistics], error) 
 		}
 		wire.AddStatistics(&s, what.figures, c.s.ops.Now())
 		if what.uncounted != nil {
-			s.Freeform += "What it holds could not be asked: " + c.s.explain(c.ctx, what.node, what.uncounted) + "\n"
+			s.Freeform += "Storage statistics are unavailable: " + c.s.explain(c.ctx, what.node, what.uncounted) + "\n"
 		}
 		addWorkers(&s, what.workers, c.s.ops.Now())
 		out.Success[id] = s
 	}
 	for id, why := range told.Error {
 		if s, ok := out.Success[id]; ok {
-			s.Freeform += "More could not be asked: " + why + "\n"
+			s.Freeform += "Further details are unavailable: " + why + "\n"
 			out.Success[id] = s
 		}
 	}
@@ -194,7 +194,7 @@ const mostListed = 1000
 
 func tooMany(n int) error {
 	if n > mostListed {
-		return invalid(fmt.Sprintf("a request names at most %d of them", mostListed))
+		return invalid(fmt.Sprintf("a request may have at most %d entries", mostListed))
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func connectClusterNodes(c call, in []string) ([]adminv2.Connected, error) {
 		if parsed, err := object.ParseNodeID(id); err != nil {
 			why = err.Error()
 		} else if !slices.ContainsFunc(c.s.ops.Nodes(), func(n ops.Node) bool { return n.ID == parsed && n.Up }) {
-			why = "the node is not heard of; it joins by itself once it is started with the address of this cluster's NATS server"
+			why = "the node is unknown; it joins automatically once it is started with the address of this cluster's NATS server"
 		}
 		answer := adminv2.Connected{Success: why == ""}
 		if why != "" {
@@ -231,7 +231,7 @@ func createMetadataSnapshot(c call, _ nothing) (adminv2.PerNode[*nothing], error
 
 func launchRepairOperation(c call, in adminv2.RepairOrder) (adminv2.PerNode[*nothing], error) {
 	if in.RepairType == nil {
-		return adminv2.PerNode[*nothing]{}, invalid("give a repairType")
+		return adminv2.PerNode[*nothing]{}, invalid("repairType is required")
 	}
 	if in.RepairType.Kind == nodeapi.RepairAliases && c.Query("node") == ops.AllNodes {
 		// Aliases are control state: one node repairs them for all.

@@ -239,7 +239,7 @@ func (c call) sent() ([]byte, error) {
 	case len(b) > c.maxBody:
 		return nil, tooLarge(c.maxBody)
 	case err != nil || length >= 0 && len(b) != length: // a client that goes away looks like an end
-		return nil, invalid("the body is cut off")
+		return nil, invalid("the request body is truncated")
 	}
 	return b, nil
 }
@@ -265,7 +265,7 @@ func body[T any](c call, s shape) (v T, err error) {
 		err = s.checkFields(b)
 	}
 	if err != nil {
-		return v, invalid("the body is not the JSON this operation wants: " + err.Error())
+		return v, invalid("invalid JSON body for this operation: " + err.Error())
 	}
 	return v, nil
 }
@@ -278,13 +278,13 @@ func one(c call, names ...string) (name, value string, err error) {
 		switch {
 		case v == "":
 		case name != "":
-			return "", "", invalid("give only one of " + name + " and " + n)
+			return "", "", invalid("specify only one of " + name + " and " + n)
 		default:
 			name, value = n, v
 		}
 	}
 	if name == "" {
-		return "", "", invalid("give " + names[0] + " or another way to find it: see the document of this API")
+		return "", "", invalid("specify " + names[0] + " or another selector: see /v2/openapi.json")
 	}
 	return name, value, nil
 }
@@ -302,5 +302,5 @@ func parseBucket(text string) (object.BucketID, error) {
 	case wellFormed.MatchString(text):
 		return b, catalog.NoSuchBucket(text)
 	}
-	return b, invalid(fmt.Sprintf("%.100q is no id of a bucket: it has 64 digits, 0 to 9 and a to f", text))
+	return b, invalid(fmt.Sprintf("%.100q is not a bucket id: expected 64 hexadecimal digits", text))
 }

@@ -17,11 +17,11 @@ const tagReplication = "Replication"
 func replicationOperations() []operation {
 	onlyBucket := openapi.Parameter{Name: "bucketId", Summary: "Only the targets of the bucket with this exact id."}
 	return []operation{
-		newest(read("ListReplicationTargets", tagReplication, "The buckets of other stores to which buckets are copied. An extension.", listReplicationTargets, onlyBucket)),
-		newest(read("GetReplicationStatus", tagReplication, "How far each target is behind, and what cannot be copied. An extension.", getReplicationStatus, onlyBucket)),
-		write("SetReplicationTarget", tagReplication, "Tries a bucket of another store and has a bucket copied there, or changes key, limit or rule of a target. An extension.", setReplicationTarget, inBucket),
-		write("CompareReplicationTarget", tagReplication, "Begins to compare a target with its bucket, and to send what the target lacks. An extension.", compareReplicationTarget, inBucket),
-		write("RemoveReplicationTarget", tagReplication, "Removes a target and its rules. The copies stay. An extension.", removeReplicationTarget, inBucket),
+		newest(read("ListReplicationTargets", tagReplication, "The replication targets of buckets. An extension.", listReplicationTargets, onlyBucket)),
+		newest(read("GetReplicationStatus", tagReplication, "The replication lag of each target, and the changes that failed. An extension.", getReplicationStatus, onlyBucket)),
+		write("SetReplicationTarget", tagReplication, "Tests and adds a replication target, or changes its credentials, bandwidth limit or rules. An extension.", setReplicationTarget, inBucket),
+		write("CompareReplicationTarget", tagReplication, "Starts to compare a target with its bucket, and to send the missing changes. An extension.", compareReplicationTarget, inBucket),
+		write("RemoveReplicationTarget", tagReplication, "Removes a target and its rules. Existing copies are kept. An extension.", removeReplicationTarget, inBucket),
 	}
 }
 
@@ -77,7 +77,7 @@ func setReplicationTarget(c call, in adminv2.ReplicationTargetChange) (none admi
 		return none, err
 	}
 	if in.URL == "" && in.Name == "" {
-		return none, invalid("give the url of a target, or the name of a target that exists")
+		return none, invalid("specify the url of a new target, or the name of an existing one")
 	}
 	change := remotes.RemoteChange{
 		URL: in.URL, Name: in.Name, Region: in.Region, KeyID: in.AccessKeyID, Secret: in.SecretAccessKey, Authority: in.Authority, Limit: in.Limit,

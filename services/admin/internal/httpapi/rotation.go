@@ -17,7 +17,7 @@ func renewKey(c call, in adminv2.KeyRenewal) (none adminv2.KeyInfo, _ error) {
 	keep := defaultGracePeriod
 	if s := in.KeepSeconds; s != nil {
 		if *s < 0 || *s > int64(maxGracePeriod/time.Second) {
-			return none, invalid("an old secret stays valid for a year at most, and for 0 seconds at least")
+			return none, invalid("the old secret can stay valid for between 0 seconds and one year")
 		}
 		keep = time.Duration(*s) * time.Second
 	}

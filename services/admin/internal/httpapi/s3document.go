@@ -42,7 +42,7 @@ func lifecycleFrom(sent []any, there setting.Lifecycle) (c setting.Change, err e
 	}
 	for i := range rules {
 		if name := contradiction(copies[i], append(slices.Clone(there), rules[i])); name != "" {
-			return c, invalid("rule " + rules[i].ID + " has " + name + " twice, with another meaning: leave out the one that begins with a small letter")
+			return c, invalid("rule " + rules[i].ID + " has " + name + " twice with different values: remove the one that begins with a lower-case letter")
 		}
 	}
 	return c, nil

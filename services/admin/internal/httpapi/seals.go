@@ -7,9 +7,9 @@ const tagSeal = "Encryption"
 // sealOperations returns the operations for encryption at rest with Hangar's keyring.
 func sealOperations() []operation {
 	return []operation{
-		newest(read("GetSealStatus", tagSeal, "What is sealed, and by which keys. An extension.", getSealStatus)),
-		write("ChangeSealKey", tagSeal, "Makes, rotates or retires a key that objects are encrypted with. No object is touched. An extension.", changeSealKey),
-		write("SteerSealing", tagSeal, "Pauses the sealing of what was stored in plain, or starts it. An extension.", steerSealing),
+		newest(read("GetSealStatus", tagSeal, "The status of encryption at rest, and its keys. An extension.", getSealStatus)),
+		write("ChangeSealKey", tagSeal, "Creates, rotates or retires an encryption key. No object is rewritten. An extension.", changeSealKey),
+		write("SteerSealing", tagSeal, "Starts or pauses the encryption of existing plaintext data. An extension.", steerSealing),
 	}
 }
 

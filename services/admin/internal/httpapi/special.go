@@ -18,7 +18,7 @@ const maxDomain = 253
 func (s *Server) checkDomain(c *fiber.Ctx) error {
 	domain := strings.TrimSuffix(strings.ToLower(c.Query("domain")), ".")
 	if domain == "" || len(domain) > maxDomain {
-		return invalid("give a domain")
+		return invalid("domain is required")
 	}
 	c.Set(fiber.HeaderContentType, "text/plain; charset=utf-8")
 	c.Set(fiber.HeaderCacheControl, "no-store")

@@ -31,7 +31,7 @@ const maxUndeleteKeys = 1000
 
 func restoreObjects(c call, in adminv2.Restoration) (out adminv2.Restored, err error) {
 	if len(in.Keys) == 0 || len(in.Keys) > maxUndeleteKeys {
-		return out, invalid(fmt.Sprintf("give 1 to %d keys", maxUndeleteKeys))
+		return out, invalid(fmt.Sprintf("specify 1 to %d keys", maxUndeleteKeys))
 	}
 	id, err := parseBucket(string(in.BucketID))
 	if err != nil {

@@ -34,7 +34,7 @@ func listWorkers(c call, in adminv2.WhichWorkers) (adminv2.PerNode[[]adminv2.Wor
 
 func getWorkerInfo(c call, in adminv2.WhichWorker) (adminv2.PerNode[adminv2.WorkerInfo], error) {
 	if in.ID == nil {
-		return adminv2.PerNode[adminv2.WorkerInfo]{}, invalid("give the id of a worker")
+		return adminv2.PerNode[adminv2.WorkerInfo]{}, invalid("a worker id is required")
 	}
 	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (info adminv2.WorkerInfo, err error) {
 		list, err := r.Workers(ctx)
@@ -85,7 +85,7 @@ func getWorkerVariable(c call, in adminv2.WhichVariable) (adminv2.PerNode[map[st
 // setWorkerVariable likewise.
 func setWorkerVariable(c call, in adminv2.VariableChange) (adminv2.PerNode[adminv2.Variable], error) {
 	if in.Variable == nil || in.Value == nil {
-		return adminv2.PerNode[adminv2.Variable]{}, invalid("give the variable and its value")
+		return adminv2.PerNode[adminv2.Variable]{}, invalid("variable and value are required")
 	}
 	set, all := adminv2.Variable{Variable: *in.Variable, Value: *in.Value}, severalServices(c)
 	return ask(c, ops.EveryService, ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) (adminv2.Variable, error) {

@@ -165,7 +165,7 @@ func (r *resolver) checkGroups(k *catalog.Key) error {
 	}
 	for _, name := range k.Account.Groups {
 		if r.groups[name] == nil {
-			return fault.New(fault.Conflict, "the user %s keeps its rights, because its group %s has vanished: create the group again, with its policies", k.ID, name)
+			return fault.New(fault.Conflict, "the user %s keeps its permissions, because its group %s has vanished: create the group again, with its policies", k.ID, name)
 		}
 	}
 	return nil
@@ -269,7 +269,7 @@ func (m *Manager) SetPolicy(ctx context.Context, name string, text json.RawMessa
 		return err
 	}
 	if strings.Contains(name, ",") { // commas separate the names in a list of attached policies
-		return fault.New(fault.Invalid, "the name of a policy has no comma")
+		return fault.New(fault.Invalid, "a policy name cannot contain a comma")
 	}
 	if err := m.RequireName(ctx, name); err != nil {
 		return err

@@ -16,9 +16,9 @@ import (
 func CheckUser(k *catalog.Key) error {
 	switch {
 	case k.Parent != "":
-		return fault.New(fault.Invalid, "the access key %s acts as the user %s, and is no user itself", k.ID, k.Parent)
+		return fault.New(fault.Invalid, "the access key %s acts as the user %s, and is not a user itself", k.ID, k.Parent)
 	case k.Account != nil && k.Account.Owner:
-		return fault.Wrap(fault.Invalid, ErrOwner, "the user %s owns the store: the server's configuration has name and password, and policies do not hold for the owner", k.ID)
+		return fault.Wrap(fault.Invalid, ErrOwner, "the user %s is the root user: the server's configuration sets its name and password, and policies do not apply to it", k.ID)
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (m *Manager) CreateServiceAccount(ctx context.Context, parent, id string, c
 	case p == nil:
 		return nil, catalog.NoSuchKey(parent)
 	case p.Parent != "":
-		return nil, fault.New(fault.Invalid, "%s acts as %s: make the access key for %s", parent, p.Parent, p.Parent)
+		return nil, fault.New(fault.Invalid, "%s acts as %s: create the access key for %s", parent, p.Parent, p.Parent)
 	}
 	k := catalog.Key{ID: id, Secret: catalog.NewSecret(), Parent: parent, Created: m.Now().UTC()}
 	if id == "" {

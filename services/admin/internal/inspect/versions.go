@@ -153,7 +153,7 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 		return false, err
 	}
 	if err := o.versions().Tidy(ctx, out); err != nil {
-		o.Log.WarnContext(ctx, "rows of delete markers not removed; the repair of versions will", "error", err)
+		o.Log.WarnContext(ctx, "cannot remove the rows of delete markers; the versions repair will remove them", "error", err)
 	}
 	return true, nil
 }

@@ -34,7 +34,7 @@ func (m *Manager) ChangeKey(ctx context.Context, in adminv2.SealKeyChange) (cata
 	case in.Action == adminv2.AcceptRecords, in.Action == adminv2.RejectRecords:
 		return m.resolveRefused(ctx, in.Action == adminv2.AcceptRecords, in.Key)
 	default:
-		return 0, fault.New(fault.Invalid, "the action is create, rotate, retire, reset, accept or reject")
+		return 0, fault.New(fault.Invalid, "the action must be create, rotate, retire, reset, accept or reject")
 	}
 	if err := m.Mirror.View().CheckSigning(); err != nil {
 		return 0, err
@@ -63,7 +63,7 @@ func (m *Manager) checkRetirable(ctx context.Context, root sealkey.ID) error {
 // some processes lack the root key, and starts a new encryption pass if the last pass has ended.
 func (m *Manager) Steer(ctx context.Context, in adminv2.SealingChange) (catalog.Revision, error) {
 	if t := in.Tranquility; t != nil && (*t < 0 || *t > 99) {
-		return 0, fault.New(fault.Invalid, "the tranquility is a number from 0 to 99")
+		return 0, fault.New(fault.Invalid, "the tranquility must be a number from 0 to 99")
 	}
 	if v := m.Mirror.View(); !v.Seals().Begun() {
 		if in.Paused || len(v.Seals().Given()) == 0 {

@@ -169,7 +169,7 @@ func (m *Manager) createKeyring(ctx context.Context) (catalog.Revision, error) {
 	hadKeys := m.Mirror.View().HadKeys
 	rev, err := m.Store.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Begin(hadKeys) })
 	if err == nil {
-		m.Log.InfoContext(ctx, "the cluster has its keyring: secrets, tags and K2V values are sealed from now on")
+		m.Log.InfoContext(ctx, "the cluster now has a keyring: secrets, tags and K2V values are encrypted from now on")
 	}
 	return rev, err
 }

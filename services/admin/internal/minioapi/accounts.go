@@ -109,7 +109,7 @@ func addAccount(c *call) (any, error) {
 		return nil, fmt.Errorf("specified target user %s %w", in.TargetUser, errNoSuchTarget)
 	}
 	if c.ownOnly && len(c.view.Children(c.caller.ID)) >= maxOwnAccounts {
-		return nil, fault.New(fault.Invalid, "a user makes at most %d service accounts: remove some first", maxOwnAccounts)
+		return nil, fault.New(fault.Invalid, "a user can create at most %d service accounts: remove some first", maxOwnAccounts)
 	}
 	if in.Description == "" {
 		in.Description = in.Comment

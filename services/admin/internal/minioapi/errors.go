@@ -81,7 +81,7 @@ func describe(err error) (status int, p problem) {
 		}
 	}
 	if c.status == http.StatusInternalServerError {
-		return c.status, problem{c.name, "Something went wrong here: see the log of the server."}
+		return c.status, problem{c.name, "Internal error: see the server's log."}
 	}
 	return c.status, problem{c.name, errorText(err)}
 }

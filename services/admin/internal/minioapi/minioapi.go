@@ -144,7 +144,7 @@ func parseStatus(status string) (bool, error) {
 	case "disabled", "off":
 		return false, nil
 	}
-	return false, fault.New(fault.Invalid, "the status is enabled or disabled, not %q", status)
+	return false, fault.New(fault.Invalid, "the status must be enabled or disabled, not %q", status)
 }
 
 // statusText returns MinIO's status value for an enabled or disabled item.

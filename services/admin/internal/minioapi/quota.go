@@ -37,7 +37,7 @@ func setQuota(c *call) (any, error) {
 		return nil, err
 	}
 	if in.Rate > 0 || in.Requests > 0 {
-		return nil, fault.New(fault.NotImplemented, "Hangar limits how much a bucket holds, and neither its requests nor their rate")
+		return nil, fault.New(fault.NotImplemented, "Hangar's bucket quotas limit the size, not the number or rate of requests")
 	}
 	change := setting.Change{Name: "maxBytes"}
 	if most := cmp.Or(in.Size, in.Quota); most > 0 {

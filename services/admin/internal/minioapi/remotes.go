@@ -44,7 +44,7 @@ func setRemoteTarget(c *call) (any, error) {
 	case err != nil:
 		return nil, err
 	case in.Type != forReplication || in.Sync || in.Path == "off":
-		return nil, fault.New(fault.NotImplemented, "Hangar replicates in the background, and names buckets in the path: leave --sync and --path out")
+		return nil, fault.New(fault.NotImplemented, "Hangar replicates asynchronously, with path-style requests: omit --sync and --path")
 	}
 	at := url.URL{Scheme: "http", Host: in.Endpoint, Path: in.TargetBucket}
 	if in.Secure {

@@ -174,7 +174,7 @@ func (s *Sender) Test(ctx context.Context, name string, now time.Time) error {
 		err = found[0].Send(ctx, target.Message{Body: message})
 	}
 	if err != nil {
-		return fault.New(fault.Unavailable, "the target did not take the test event: %v", err)
+		return fault.New(fault.Unavailable, "the target did not accept the test event: %v", err)
 	}
 	return nil
 }
@@ -266,7 +266,7 @@ func (s *Sender) Warnings() (all []string) {
 	defer s.mu.Unlock()
 	for _, r := range slices.SortedFunc(maps.Keys(s.routes), compare) {
 		if c := s.routes[r]; c.problem != "" {
-			all = append(all, fmt.Sprintf("%s since %s (%d wait): %s", r.About(), c.since.UTC().Format(time.RFC3339), c.waiting, c.problem))
+			all = append(all, fmt.Sprintf("%s since %s (%d queued): %s", r.About(), c.since.UTC().Format(time.RFC3339), c.waiting, c.problem))
 		}
 	}
 	return all

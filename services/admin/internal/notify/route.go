@@ -39,9 +39,9 @@ func (r Route) Queue(rows metaapi.Rows) *outbox.Queue {
 // About returns the first part of the warning that deliveries on the route are failing.
 func (r Route) About() string {
 	if l, ok := audit.LogAt(r.Bucket); ok {
-		return fmt.Sprintf("%s has not taken entries of the log %s", r.Target, l)
+		return fmt.Sprintf("%s has not accepted entries of the log %s", r.Target, l)
 	}
-	return fmt.Sprintf("%s has not taken events of bucket %s", r.Target, r.Bucket)
+	return fmt.Sprintf("%s has not accepted events of bucket %s", r.Target, r.Bucket)
 }
 
 // Each active Route (an event source and a target) is recorded in a metadata row until the Route is

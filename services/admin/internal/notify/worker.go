@@ -220,7 +220,7 @@ func (c *routeWorker) remove(ctx context.Context, done []outbox.Entry) error {
 // HandleGap implements outbox.Handler. Dropped events cannot be recovered, so HandleGap only
 // reports the loss.
 func (c *routeWorker) HandleGap(ctx context.Context, gap outbox.Gap) error {
-	c.s.o.Log.ErrorContext(ctx, "a target did not hear of all changes, because too many waited for it: compare it with the bucket",
+	c.s.o.Log.ErrorContext(ctx, "events were dropped because the queue of a target overflowed: compare the target with the bucket",
 		"target", c.Target.String(), "bucket", c.Bucket, "since", gap.Since)
 	c.s.count(c.Target, func(n *Count) { n.Gaps++ })
 	return nil
@@ -235,7 +235,7 @@ func (c *routeWorker) setStatus(waiting int64, failed error) {
 		c.problem = ""
 	case c.problem == "":
 		c.since = time.Now()
-		c.s.o.Log.Warn("events wait for a target", "target", c.Target.String(), "bucket", c.Bucket, "error", failed)
+		c.s.o.Log.Warn("events are queued for a target", "target", c.Target.String(), "bucket", c.Bucket, "error", failed)
 		c.problem = failed.Error()
 	default:
 		c.problem = failed.Error()

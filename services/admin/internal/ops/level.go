@@ -34,7 +34,7 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 	}
 	for id, service := range roles {
 		if !heard[id] {
-			names = append(names, fmt.Sprintf("%s node %s, which is down: start it, or take it out of the layout", service, id))
+			names = append(names, fmt.Sprintf("%s node %s, which is down: start it, or remove it from the layout", service, id))
 		}
 	}
 	slices.Sort(names)
@@ -74,7 +74,7 @@ func (o *Cluster) RaiseLevel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.Log.InfoContext(ctx, "the feature level of the cluster has risen", "level", int(l))
+	o.Log.InfoContext(ctx, "raised the feature level of the cluster", "level", int(l))
 	if _, err = o.Settle(ctx, rev); err != nil || l < feature.MinIO {
 		return err
 	}

@@ -93,7 +93,7 @@ func (o *Cluster) Select(q Question) ([]Node, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, fault.New(fault.Invalid, "no node matches %s: give the id of one, or its beginning, %s or %s", q.Nodes, AllNodes, ThisNode)
+		return nil, fault.New(fault.Invalid, "no node matches %s: specify a node id, a prefix of it, %s or %s", q.Nodes, AllNodes, ThisNode)
 	}
 	return found, nil
 }
@@ -208,9 +208,9 @@ func Ask[T any](ctx context.Context, o *Cluster, q Question, do func(context.Con
 func AskOne[T any](ctx context.Context, o *Cluster, n Node, q Question, do func(context.Context, nodeapi.Remote) (T, error)) (answer T, err error) {
 	switch {
 	case !slices.Contains(q.Services, n.Service):
-		return answer, fault.New(fault.NotImplemented, "a node of the %s service does not offer this", n.Service)
+		return answer, fault.New(fault.NotImplemented, "a node of the %s service does not support this operation", n.Service)
 	case o.Caller == nil:
-		return answer, fault.New(fault.Unavailable, "this process reaches no nodes")
+		return answer, fault.New(fault.Unavailable, "this process has no connection to the nodes")
 	}
 	wait := q.Timeout
 	if !n.Up {
@@ -220,10 +220,10 @@ func AskOne[T any](ctx context.Context, o *Cluster, n Node, q Question, do func(
 	defer cancel()
 	answer, err = do(ctx, nodeapi.Remote{Caller: o.Caller, Service: n.Service, Node: n.ID})
 	if fault.Is(err, fault.Indeterminate) && ctx.Err() != nil {
-		err = fault.New(fault.Indeterminate, "no answer within %s; what was asked may still be done", wait)
+		err = fault.New(fault.Indeterminate, "no response within %s; the request may still take effect", wait)
 	}
 	if fault.Is(err, fault.Unavailable) && n.Up && n.Service == ServiceGateway {
-		err = fault.New(fault.NotImplemented, "the gateway does not answer worker commands: it has just stopped, or it or the users.conf of NATS is of an older version (%v)", err)
+		err = fault.New(fault.NotImplemented, "the gateway does not answer worker commands: it has just stopped, or it or the users.conf of NATS is from an older version (%v)", err)
 	}
 	if (fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Indeterminate)) && !n.Up {
 		err = fault.Wrap(fault.KindOf(err), err, "the node is down")

@@ -36,7 +36,7 @@ func Size(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 // TableText shows tables to people, in columns.
 func TableText(all []adminv2.TableStats) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%-8s %12s %18s %12s\n", "TABLE", "ROWS", "BYTES", "TO COLLECT")
+	fmt.Fprintf(&b, "%-8s %12s %18s %12s\n", "TABLE", "ROWS", "BYTES", "TOMBSTONES")
 	for _, t := range all {
 		fmt.Fprintf(&b, "%-8s %12d %18d %12d\n", t.TableName, t.Items, t.Bytes, t.GCQueueLen)
 	}
@@ -45,7 +45,7 @@ func TableText(all []adminv2.TableStats) string {
 
 // BlockText shows blocks to people.
 func BlockText(b *adminv2.BlockManagerStats, liveBytes int64) string {
-	return fmt.Sprintf("Blocks: %d, %s; to bring or replace: %d, with errors: %d\n", b.RCEntries, Size(liveBytes), b.ResyncQueueLen, b.ResyncErrors)
+	return fmt.Sprintf("Blocks: %d, %s; queued for resync: %d, with errors: %d\n", b.RCEntries, Size(liveBytes), b.ResyncQueueLen, b.ResyncErrors)
 }
 
 // DescribeBlocks writes what a node has of blocks.
@@ -65,7 +65,7 @@ func AddStatistics(s *adminv2.NodeStatistics, f nodeapi.Statistics, now time.Tim
 	if k := f.Blocks; k != nil {
 		s.Blocks, s.BlockManagerStats = k, DescribeBlocks(k)
 		b.WriteString(BlockText(s.BlockManagerStats, k.LiveBytes))
-		fmt.Fprintf(&b, "Segments: %d with %s that nobody needs; owners to ask about: %d\n", k.Segments, Size(k.DeadBytes), k.UnverifiedOwners)
+		fmt.Fprintf(&b, "Segments: %d with %s of garbage; owners to verify: %d\n", k.Segments, Size(k.DeadBytes), k.UnverifiedOwners)
 		compared(&b, k.Comparing, now)
 	}
 	s.Freeform += b.String()
@@ -74,7 +74,7 @@ func AddStatistics(s *adminv2.NodeStatistics, f nodeapi.Statistics, now time.Tim
 func compared(b *strings.Builder, c nodeapi.Comparing, now time.Time) {
 	fmt.Fprintf(b, "Compared with other nodes since the start: %d rounds, %d failed, %d repaired", c.Rounds, c.FailedRounds, c.Repaired)
 	if c.LastSuccess > 0 {
-		fmt.Fprintf(b, ", last through with all %d s ago", SecondsBetween(time.Unix(c.LastSuccess, 0), now))
+		fmt.Fprintf(b, ", last complete pass %d s ago", SecondsBetween(time.Unix(c.LastSuccess, 0), now))
 	}
 	b.WriteByte('\n')
 }

@@ -27,7 +27,7 @@ func (t *Tasks) rebalance(ctx context.Context, cursor []byte) (work.Step, error)
 
 func (t *Tasks) rebalanceNotes() []string {
 	r := decodeRebalanced(t.tasks[nodeapi.RepairRebalance].Cursor())
-	return []string{fmt.Sprintf("this run or the last: %d MiB moved", r.MovedBytes>>20)}
+	return []string{fmt.Sprintf("latest run: %d MiB moved", r.MovedBytes>>20)}
 }
 
 const rebalancedBytes = 1 + 3*8

@@ -83,7 +83,7 @@ func (s *Store) Recount(ctx context.Context, leaf blockapi.Leaf, others bool) (w
 			return was, err
 		}
 	}
-	return was, fault.New(fault.Conflict, "leaf %x is changed all the time", uint16(leaf))
+	return was, fault.New(fault.Conflict, "leaf %x keeps changing", uint16(leaf))
 }
 
 // missed queues the blocks of references that were dropped.
@@ -95,7 +95,7 @@ func (s *Store) missed(ctx context.Context, dropped []index.Reference) error {
 	for _, ref := range dropped {
 		blocks[ref.Hash] = true
 	}
-	s.opts.Log.LogAttrs(ctx, slog.LevelError, "the index has lost blocks or their owners: other nodes are asked for them",
+	s.opts.Log.LogAttrs(ctx, slog.LevelError, "the index has lost blocks or their owners: fetching them from other nodes",
 		slog.Int("blocks", len(blocks)), slog.Int("references", len(dropped)))
 	var want []index.Wanted
 	for h := range blocks {
@@ -138,7 +138,7 @@ func (s *Store) RecountLive(ctx context.Context, rest Rest) (wrong int, err erro
 		if err := s.committer.Update(ctx, func(tx *kv.Tx) error { return index.Adjust(tx, a) }); err != nil {
 			return 0, err
 		}
-		s.opts.Log.LogAttrs(ctx, slog.LevelError, "what lives in a segment was counted wrongly",
+		s.opts.Log.LogAttrs(ctx, slog.LevelError, "the live data of a segment was miscounted",
 			slog.String("segment", fmt.Sprintf("%016x", uint64(a.Segment))), slog.Int64("bytes", a.Bytes), slog.Int64("blocks", a.Blocks))
 	}
 	return len(list), nil

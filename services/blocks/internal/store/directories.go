@@ -45,7 +45,7 @@ func directories(main string, idx Index, opts Options) ([]volume.Dir, error) {
 		return nil, err
 	}
 	for _, path := range shared {
-		opts.Log.Warn("two data directories lie on one file system: they fill each other, and fail together", slog.String("path", path))
+		opts.Log.Warn("two data directories are on one file system: they share its space, and fail together", slog.String("path", path))
 	}
 	if err := reattach(idx, plan, assigned, opts.Log); err != nil {
 		return nil, err

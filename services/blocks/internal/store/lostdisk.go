@@ -29,7 +29,7 @@ func detach(idx kv.Store, c *kv.Committer, plan volume.Plan, log *slog.Logger) e
 			"Keep the disk until hangar health reports no lost data", slog.String("path", k.Path), slog.Int64("blocks", k.LiveBlocks))
 	}
 	for _, k := range plan.Forget {
-		log.Info("an empty data directory is not listed any more and forgotten", slog.String("path", k.Path))
+		log.Info("removed an empty data directory that is no longer listed", slog.String("path", k.Path))
 	}
 	if err := markAbsent(idx, c, plan, log); err != nil {
 		return fmt.Errorf("marking the blocks of lost data directories: %w", err)

@@ -42,10 +42,10 @@ func Look(main string, specs []Spec) (seen map[string]Seen, shared []string, err
 		}
 		for other, name := range real {
 			if other == resolved && name != s.Path {
-				return nil, nil, fault.New(fault.Invalid, "%s and %s are the same directory: list it once, the one of the node itself as %s", name, s.Path, Main)
+				return nil, nil, fault.New(fault.Invalid, "%s and %s are the same directory: list it once, and the node's own directory as %s", name, s.Path, Main)
 			}
 			if _, _, nested := nest(other, resolved); nested {
-				return nil, nil, fault.New(fault.Invalid, "%s and %s lie in each other: list directories that are beside each other", name, s.Path)
+				return nil, nil, fault.New(fault.Invalid, "%s and %s are nested: list separate directories", name, s.Path)
 			}
 		}
 		real[resolved] = s.Path
@@ -68,7 +68,7 @@ func Look(main string, specs []Spec) (seen map[string]Seen, shared []string, err
 	return seen, shared, nil
 }
 
-var errNoDirectory = errors.New("it is no directory")
+var errNoDirectory = errors.New("it is not a directory")
 
 func lookAt(path string) (Seen, error) {
 	part, _, err := datadir.ReadPart(path, service)

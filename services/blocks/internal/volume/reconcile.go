@@ -121,13 +121,13 @@ func (r *reconciler) open(s Spec) error {
 	lost := "mount its disk; if the disk is permanently gone, write " + s.Path + "=lost. " + lostCaveat
 	switch {
 	case at.Missing && was:
-		return fault.New(fault.Invalid, "%s is not there, but held data directory %d with %d blocks: %s", s.Path, k.Slot, k.LiveBlocks, lost)
+		return fault.New(fault.Invalid, "%s is missing, but held data directory %d with %d blocks: %s", s.Path, k.Slot, k.LiveBlocks, lost)
 	case at.Missing:
-		return fault.New(fault.Invalid, "%s is not there: mount its disk and create the directory; it is not created by itself, for it would lie on the wrong disk", s.Path)
+		return fault.New(fault.Invalid, "%s is missing: mount its disk and create the directory; it is not created automatically, because it could end up on the wrong disk", s.Path)
 	case at.Slot == 0 && was:
 		return fault.New(fault.Invalid, "%s holds no data directory, but held number %d with %d blocks: %s", s.Path, k.Slot, k.LiveBlocks, lost)
 	case at.Slot == 0 && at.Segments:
-		return fault.New(fault.Invalid, "%s holds segments of blocks, but nothing says of which node: list another, empty directory, and keep this one: it may hold the only copy of its blocks", s.Path)
+		return fault.New(fault.Invalid, "%s holds block segments of an unknown node: list another, empty directory, and keep this one: it may hold the only copy of its blocks", s.Path)
 	case at.Slot == 0 && s.Use == Drain:
 		return fault.New(fault.Invalid, "%s is read-only, but never held blocks of this node: leave it out, or write its capacity", s.Path)
 	case at.Slot == 0:
@@ -139,7 +139,7 @@ func (r *reconciler) open(s Spec) error {
 	case r.plan.Opens(at.Slot):
 		return fault.New(fault.Invalid, "%s is data directory %d, and so is another one listed: one is a copy of the other, list only the original, and keep the other until hangar health reports no lost data", s.Path, at.Slot)
 	case !isKnown && at.Slot > r.plan.Highest:
-		return fault.New(fault.Invalid, "%s is data directory %d of this node and holds blocks, but the index knows nothing of it: restore the index, or move the directory named index out of the main directory to have it rebuilt. The blocks may be the only copy", s.Path, at.Slot)
+		return fault.New(fault.Invalid, "%s is data directory %d of this node and holds blocks, but is not in the index: restore the index, or move the directory named index out of the main directory to have it rebuilt. The blocks may be the only copy", s.Path, at.Slot)
 	}
 	if !isKnown && at.Segments {
 		r.plan.Returned = append(r.plan.Returned, Opening{Spec: s, Slot: at.Slot})

@@ -240,7 +240,7 @@ func (s *Set) pick(n int64, version object.VersionID, limit map[Slot]int64, trie
 			errs = append(errs, v.refusal(n))
 		}
 	}
-	return -1, fault.Wrap(fault.StorageFull, cmp.Or(oneLine(errs), errors.New("all are read-only or full")), "no data directory takes a block")
+	return -1, fault.Wrap(fault.StorageFull, cmp.Or(oneLine(errs), errors.New("all are read-only or full")), "no data directory accepts the block")
 }
 
 // Append is that of segment.Log, in the object's directory or else the next; one that
@@ -460,7 +460,7 @@ func (s *Set) Writable() error {
 		}
 		errs = append(errs, v.refusal(1))
 	}
-	return fault.Wrap(fault.StorageFull, cmp.Or(oneLine(errs), errors.New("all are read-only")), "no data directory takes blocks")
+	return fault.Wrap(fault.StorageFull, cmp.Or(oneLine(errs), errors.New("all are read-only")), "no data directory accepts blocks")
 }
 
 // Failing says why no directory is to be relied on for a new block; nil while

@@ -85,7 +85,7 @@ func Parse(text string) ([]Spec, error) {
 				return nil, fault.New(fault.Invalid, "%s is listed twice: list each data directory once", a.Path)
 			}
 			if inner, outer, nested := nest(a.Path, b.Path); nested {
-				return nil, fault.New(fault.Invalid, "%s lies in %s: list directories that are beside each other", inner, outer)
+				return nil, fault.New(fault.Invalid, "%s is inside %s: list separate directories", inner, outer)
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func parseSpec(item string) (Spec, error) {
 		}
 	}
 	if path != Main && !filepath.IsAbs(path) {
-		return Spec{}, fault.New(fault.Invalid, "%q is no absolute path: write PATH, PATH=2TB, PATH=ro or PATH=lost, or %s for the directory of the node itself", item, Main)
+		return Spec{}, fault.New(fault.Invalid, "%q is not an absolute path: write PATH, PATH=2TB, PATH=ro or PATH=lost, or %s for the directory of the node itself", item, Main)
 	}
 	s := Spec{Path: filepath.Clean(path)}
 	switch value {
@@ -124,7 +124,7 @@ func parseSpec(item string) (Spec, error) {
 	case "lost":
 		s.Use = Lost
 		if path == Main {
-			return Spec{}, fault.New(fault.Invalid, "the main directory cannot be declared lost: it makes the node what it is. Start a new node, and remove the old one from the layout. Keep its other directories: with a replication factor of 1 they hold the only copy of their blocks")
+			return Spec{}, fault.New(fault.Invalid, "the main directory cannot be declared lost: it holds the node's identity. Start a new node, and remove the old one from the layout. Keep its other directories: with a replication factor of 1 they hold the only copy of their blocks")
 		}
 	default:
 		var err error
@@ -143,9 +143,9 @@ func parseSize(text string) (int64, error) {
 	n, err := quantity.Bytes(text)
 	switch {
 	case err != nil:
-		return 0, fault.New(fault.Invalid, "%q is no capacity: write 500GB, 2TB or 1.8TiB, ro to drain the directory, or lost when its disk is gone", text)
+		return 0, fault.New(fault.Invalid, "%q is not a capacity: write 500GB, 2TB or 1.8TiB, ro to drain the directory, or lost when its disk is gone", text)
 	case n > mostCapacity:
-		return 0, fault.New(fault.Invalid, "%q is no capacity of a disk", text)
+		return 0, fault.New(fault.Invalid, "%q is not a plausible disk capacity", text)
 	}
 	return n, nil
 }

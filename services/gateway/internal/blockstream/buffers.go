@@ -38,7 +38,7 @@ func (t *tokens) acquire(ctx context.Context) error {
 	}
 	ctx, cancel := patience.While(ctx, memoryWait, func() bool { return time.Since(t.pool.LastProgress(tenant)) < memoryWait })
 	defer cancel()
-	return fault.Wrap(fault.Overloaded, t.pool.Acquire(ctx, tenant, 1), "no memory for another block in time")
+	return fault.Wrap(fault.Overloaded, t.pool.Acquire(ctx, tenant, 1), "timed out waiting for memory for a block")
 }
 
 func (t *tokens) try(ctx context.Context) bool { return t.pool.Try(fairshare.TenantOf(ctx), 1) }

@@ -65,7 +65,7 @@ func (w *Writer) renewPeriodically() {
 		return
 	}
 	if err := w.RenewClaim(); err != nil {
-		w.p.log.DebugContext(w.ctx, "claim of a stream not renewed", "error", err)
+		w.p.log.DebugContext(w.ctx, "cannot renew the claim of an upload", "error", err)
 	}
 	w.claimMu.Lock()
 	defer w.claimMu.Unlock()

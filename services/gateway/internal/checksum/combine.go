@@ -69,7 +69,7 @@ func (f field) shift(n int64) uint64 {
 func Combine(a Algorithm, parts []Part) ([]byte, error) {
 	f, ok := fieldOf(a)
 	if !ok {
-		return nil, fmt.Errorf("%s of a whole does not follow from those of its parts", a)
+		return nil, fmt.Errorf("the full-object %s cannot be computed from the checksums of the parts", a)
 	}
 	var (
 		crc   uint64

@@ -192,7 +192,7 @@ func (r *Reader) finish() error {
 	}
 	_, err = r.src.ReadByte()
 	if err == nil {
-		return malformed("there is something after the end of the chunks")
+		return malformed("unexpected data after the last chunk")
 	}
 	return err // io.EOF when all is well
 }

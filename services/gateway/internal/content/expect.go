@@ -55,7 +55,7 @@ func (x *expectations) readPayload(s Source) (err error) {
 	}
 	x.payload, x.sha256, err = sigv4.ParsePayload(value)
 	if err == nil && (n > 1 || x.payload.Signed()) {
-		err = invalid(ErrInvalidRequest, "x-amz-content-sha256 does not fit an unsigned request")
+		err = invalid(ErrInvalidRequest, "x-amz-content-sha256 is not valid for an unsigned request")
 	}
 	return err
 }
@@ -72,7 +72,7 @@ func (x *expectations) readLength(s Source) error {
 		x.length = max(s.Length, -1)
 		return nil
 	case n > 1 || !x.payload.Chunked():
-		return invalid(ErrInvalidRequest, "x-amz-decoded-content-length does not fit this request")
+		return invalid(ErrInvalidRequest, "x-amz-decoded-content-length is not valid for this request")
 	}
 	length, err := strconv.ParseUint(text, 10, 63)
 	if err != nil {
@@ -181,7 +181,7 @@ func (x *expectations) readAnnouncement(h sigv4.Headers) error {
 func (x *expectations) takeTrailers(trailers []chunk.Trailer) error {
 	for _, t := range trailers {
 		if !x.trailer || t.Name != x.algorithm.Header() {
-			return invalid(ErrMalformedTrailer, "a trailer came that x-amz-trailer did not announce")
+			return invalid(ErrMalformedTrailer, "received a trailer that x-amz-trailer did not announce")
 		}
 		value, err := checksum.Decode(x.algorithm, t.Value)
 		if err != nil {
@@ -190,7 +190,7 @@ func (x *expectations) takeTrailers(trailers []chunk.Trailer) error {
 		x.checksum = value
 	}
 	if x.trailer && x.checksum == nil {
-		return invalid(ErrMalformedTrailer, "the trailer that x-amz-trailer announced did not come")
+		return invalid(ErrMalformedTrailer, "the trailer that x-amz-trailer announced is missing")
 	}
 	return nil
 }

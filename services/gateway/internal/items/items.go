@@ -105,7 +105,7 @@ func checkKey(what, key string) error {
 	case key == "":
 		return fault.New(fault.Invalid, "the %s must not be empty", what)
 	case len(key) > MaxKeyBytes:
-		return fault.New(fault.Invalid, "the %s has %d bytes, and may have %d", what, len(key), MaxKeyBytes)
+		return fault.New(fault.Invalid, "the %s has %d bytes, but the limit is %d", what, len(key), MaxKeyBytes)
 	case !utf8.ValidString(key):
 		return fault.New(fault.Invalid, "the %s is not UTF-8", what)
 	}

@@ -175,5 +175,5 @@ func parseMarker(b object.BucketID, partition, text string) (metaapi.Mark, error
 			return raw[len(head):], nil
 		}
 	}
-	return nil, fault.New(fault.Invalid, "the seenMarker is not one of an earlier poll of this partition key")
+	return nil, fault.New(fault.Invalid, "the seenMarker is not from an earlier poll of this partition key")
 }

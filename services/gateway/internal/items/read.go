@@ -55,7 +55,7 @@ func (q *Search) check() error {
 	}
 	switch {
 	case q.Prefix != nil || q.End != nil || q.Limit != nil || q.Reverse:
-		return fault.New(fault.Invalid, "prefix, end, limit and reverse do not go with singleItem")
+		return fault.New(fault.Invalid, "prefix, end, limit and reverse cannot be combined with singleItem")
 	case q.Start == nil:
 		return fault.New(fault.Invalid, "singleItem needs start, the sort key of the item")
 	}
@@ -193,7 +193,7 @@ func (s *Service) searchOne(ctx context.Context, bucket object.BucketID, q Searc
 		return f, err
 	}
 	if !room.take(int64(size(set)) + itemOverhead) {
-		return f, fault.Wrap(fault.Invalid, ErrTooLarge, "the answer would have more than %d bytes: ask for less at once", MaxPageBytes)
+		return f, fault.Wrap(fault.Invalid, ErrTooLarge, "the response would have more than %d bytes: ask for less at once", MaxPageBytes)
 	}
 	f.Items = []Item{newItem(*q.Start, set)}
 	return f, nil

@@ -19,7 +19,7 @@ type Write struct {
 
 func (w *Write) check() error {
 	if n := len(w.Value.Data); n > MaxValueBytes {
-		return fault.Wrap(fault.Invalid, ErrTooLarge, "the value has %d bytes, and may have %d", n, MaxValueBytes)
+		return fault.Wrap(fault.Invalid, ErrTooLarge, "the value has %d bytes, but the limit is %d", n, MaxValueBytes)
 	}
 	return w.Name.check()
 }
@@ -40,7 +40,7 @@ func (s *Service) add(set causal.Set, w *Write) (causal.Set, error) {
 			"the item has %d concurrent values already: read it and write with its causality token", set.Dots())
 	case bytes > MaxItemBytes && bytes > size(set):
 		return nil, fault.Wrap(fault.Invalid, ErrItemFull,
-			"the item's concurrent values would have %d bytes together, and may have %d: read it and write with its causality token",
+			"the item's concurrent values would have %d bytes together, but the limit is %d: read it and write with its causality token",
 			bytes, MaxItemBytes)
 	}
 	return out, nil
@@ -102,7 +102,7 @@ type change struct {
 // batch may be repeated, as any write. Errors: as those of Insert.
 func (s *Service) InsertBatch(ctx context.Context, bucket object.BucketID, writes []Write) error {
 	if n := len(writes); n > MaxBatchWrites {
-		return fault.Wrap(fault.Invalid, ErrTooLarge, "%d items, and one batch may have %d", n, MaxBatchWrites)
+		return fault.Wrap(fault.Invalid, ErrTooLarge, "the batch has %d items, but the limit is %d", n, MaxBatchWrites)
 	}
 	byName := make(map[Name]*change, len(writes))
 	var all []*change

@@ -127,7 +127,7 @@ func answerMemory(all []items.Search) int64 {
 func (a *API) deleteBatch(c *call) (*httpd.Response, error) {
 	all, err := searches(c, func(in *deleteRequest) (*string, items.Search, error) {
 		if in.foreign() {
-			return nil, items.Search{}, fail(invalidRequest, "A deletion has no limit, reverse, conflictsOnly or tombstones: it would delete more than was meant.")
+			return nil, items.Search{}, fail(invalidRequest, "A deletion does not accept limit, reverse, conflictsOnly or tombstones: ignoring them would delete more than intended.")
 		}
 		return in.Partition, items.Search{Prefix: in.Prefix, Start: in.Start, End: in.End, Single: in.Single}, nil
 	})

@@ -19,15 +19,15 @@ var code = webapi.NewCode
 // The codes. Names are those that clients of Garage know, where it has one.
 var (
 	accessDenied        = code("AccessDenied", http.StatusForbidden, "The operation is not allowed for this key.")
-	badDigest           = code("InvalidDigest", http.StatusBadRequest, "The body is not what its checksum says.")
+	badDigest           = code("InvalidDigest", http.StatusBadRequest, "The body does not match its checksum.")
 	incompleteBody      = code("InvalidRequest", http.StatusBadRequest, "The body ended before its declared length.")
-	internalError       = code("InternalError", http.StatusInternalServerError, "Something went wrong here. If the request was a write, it may have happened.")
+	internalError       = code("InternalError", http.StatusInternalServerError, "Internal error. If the request was a write, it may have taken effect.")
 	invalidBase64       = code("InvalidBase64", http.StatusBadRequest, "The value is not base64.")
 	invalidNonMonotonic = code("InvalidNonMonotonicRead", http.StatusBadRequest, "")
 	invalidRequest      = code("InvalidRequest", http.StatusBadRequest, "The request is not valid.")
 	invalidToken        = code("CausalityToken", http.StatusBadRequest, "Invalid causality token.")
 	invalidUTF8         = code("InvalidUtf8String", http.StatusBadRequest, "The path is not UTF-8.")
-	methodNotAllowed    = code("MethodNotAllowed", http.StatusMethodNotAllowed, "K2V knows GET, PUT, POST, DELETE and SEARCH.")
+	methodNotAllowed    = code("MethodNotAllowed", http.StatusMethodNotAllowed, "K2V supports GET, PUT, POST, DELETE and SEARCH.")
 	noSuchBucket        = code("NoSuchBucket", http.StatusNotFound, "The bucket does not exist, or the key may not see it.")
 	noSuchKey           = code("NoSuchKey", http.StatusNotFound, "Key not found")
 	notAcceptable       = code("NotAcceptable", http.StatusNotAcceptable, "Accept must contain application/json or application/octet-stream, or both.")
@@ -73,7 +73,7 @@ var kinds = map[fault.Kind]webapi.Code{
 	fault.Conflict:      unavailable,
 	fault.Indeterminate: code("ServiceUnavailable", http.StatusServiceUnavailable, "It is not known whether the write happened. It can be repeated: equal values are read as one."),
 	fault.Overloaded:    slowDown,
-	fault.StorageFull:   code("InsufficientStorage", http.StatusInsufficientStorage, "The storage takes no writes: it is full, or its disks are read-only. What is stored can still be read."),
+	fault.StorageFull:   code("InsufficientStorage", http.StatusInsufficientStorage, "The storage refuses writes: it is full, or its disks are read-only. Existing data can still be read."),
 	fault.Corrupt:       code("InternalError", http.StatusInternalServerError, "The stored data could not be verified."),
 }
 

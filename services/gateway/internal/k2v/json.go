@@ -52,7 +52,7 @@ func decodeValue(raw jsontext.Value) (data []byte, err error) {
 		return nil, nil
 	case '"':
 	default:
-		return nil, fail(invalidRequest, "A value is base64 or null.")
+		return nil, fail(invalidRequest, "A value must be base64 or null.")
 	}
 	text := []byte(raw[1 : len(raw)-1])
 	if bytes.IndexByte(text, '\\') >= 0 {
@@ -64,7 +64,7 @@ func decodeValue(raw jsontext.Value) (data []byte, err error) {
 		}
 	}
 	if len(text) > base64.StdEncoding.EncodedLen(items.MaxValueBytes) {
-		return nil, fail(tooLarge, "A value may have %d bytes.", items.MaxValueBytes)
+		return nil, fail(tooLarge, "A value may have at most %d bytes.", items.MaxValueBytes)
 	}
 	data = make([]byte, base64.StdEncoding.DecodedLen(len(text)))
 	n, err := base64.StdEncoding.Strict().Decode(data, text)
@@ -225,7 +225,7 @@ func decodeList[T any](body io.Reader, limit int, each func(i int, in *T) error)
 	}
 	for i := 0; d.PeekKind() != ']'; i++ {
 		if i == limit {
-			return fail(tooLarge, "The list is too long: it may have %d elements.", limit)
+			return fail(tooLarge, "The list is too long: it may have at most %d elements.", limit)
 		}
 		in := new(T)
 		if err := decode(d, in); err != nil {
@@ -275,7 +275,7 @@ func end(d *jsontext.Decoder) error {
 	case err != nil:
 		return unreadable(err)
 	}
-	return fail(invalidRequest, "Something follows the JSON document.")
+	return fail(invalidRequest, "Unexpected data follows the JSON document.")
 }
 
 // unreadable words an error of the decoder; what went wrong with the body
@@ -309,7 +309,7 @@ func kindName(k jsontext.Kind) string {
 	case '[':
 		return "list"
 	case 't', 'f':
-		return "truth value"
+		return "boolean"
 	}
 	return k.String()
 }

@@ -398,7 +398,7 @@ func TestMistakesAreLocated(t *testing.T) {
 		`{"pk":"a","sk":"b","ct":null,"v":"","x":1}`: `Element 2 of the list: Unknown field "x".`,
 		`{"pk":1,"sk":"b","ct":null,"v":""}`:         `Element 2 of the list: The field "pk" does not take this number.`,
 		`{"pk":["a"],"sk":"b","ct":null,"v":""}`:     `Element 2 of the list: The field "pk" does not take this list.`,
-		`{"pk":true,"sk":"b","ct":null,"v":""}`:      `Element 2 of the list: The field "pk" does not take this truth value.`,
+		`{"pk":true,"sk":"b","ct":null,"v":""}`:      `Element 2 of the list: The field "pk" does not take this boolean.`,
 		`["a"]`:                                      "Element 2 of the list: It must be a JSON object, not a list.",
 		`{"pk":"a","sk":"b","ct":"?","v":""}`:        "Item 2 of the batch: invalid causality token.",
 		`{"pk":"a","sk":"","ct":null,"v":""}`:        "Item 2 of the batch: the sort key must not be empty; nothing was written.",
@@ -416,7 +416,7 @@ func TestMistakesAreExplained(t *testing.T) {
 	for _, c := range [][3]string{
 		{"PUT /my_bucket/root?sort_key=a", strings.Repeat("x", 1<<20+1), "Your proposed upload exceeds the maximum allowed size of 1048576 bytes."},
 		{"PUT /my_bucket", "x", "There is no such operation on a bucket; is the partition key missing in the path?"},
-		{"POST /my_bucket/root?poll_range", `{"seenMarker":"x"}`, "The seenMarker is not one of an earlier poll of this partition key."},
+		{"POST /my_bucket/root?poll_range", `{"seenMarker":"x"}`, "The seenMarker is not from an earlier poll of this partition key."},
 		{"POST /my_bucket/root?poll_range", `[]`, "It must be a JSON object, not a list."},
 	} {
 		if r := e.do(c[0], c[1]); !strings.Contains(r.body, `"message":`+strconv.Quote(c[2])) {

@@ -93,7 +93,7 @@ var table = webapi.Table{
 	Kinds: map[fault.Kind]webapi.Code{
 		fault.Denied:         accessDenied,
 		fault.Invalid:        webapi.NewCode("XMinioAdminInvalidArgument", http.StatusBadRequest, "The request is not valid."),
-		fault.NotImplemented: webapi.NewCode("NotImplemented", http.StatusNotImplemented, "Hangar does not know this."),
+		fault.NotImplemented: webapi.NewCode("NotImplemented", http.StatusNotImplemented, "Hangar does not support this operation."),
 		fault.Unavailable:    unavailable,
 		fault.Indeterminate:  unavailable,
 	},
@@ -127,7 +127,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 
 func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, error) {
 	if strings.HasPrefix(r.RawPath, kmsPrefix) {
-		return nil, fault.New(fault.NotImplemented, "Hangar does not know this command of MinIO. Instead: hangar seal --help")
+		return nil, fault.New(fault.NotImplemented, "Hangar does not support this MinIO command. Instead: hangar seal --help")
 	}
 	command, ok := strings.CutPrefix(strings.TrimPrefix(r.RawPath, prefix), version)
 	if !ok {

@@ -196,7 +196,7 @@ func (s *Service) sweepPrefix(ctx context.Context, w waiting) {
 		var err error
 		after, more, err = s.sweep(ctx, w.bucket, w.prefix, after, s.cfg.Grace)
 		if err != nil {
-			s.log.WarnContext(ctx, "manifest rows of a dead version not removed; a sweep will", "error", err)
+			s.log.WarnContext(ctx, "cannot remove the manifest rows of a deleted version; a sweep will remove them", "error", err)
 			return
 		}
 	}

@@ -52,7 +52,7 @@ func whileHeld(ctx context.Context) (context.Context, context.CancelFunc) {
 func (s *Service) giveUp(ctx context.Context, held versions.HeldUpload) {
 	ctx, done := cleanupContext(ctx)
 	defer done()
-	s.logCleanup(ctx, "an upload stays held until its time is up", s.uploads.GiveUp(ctx, held))
+	s.logCleanup(ctx, "cannot release an upload; its hold will expire", s.uploads.GiveUp(ctx, held))
 }
 
 // removeUpload removes the rows of a held upload.
@@ -86,7 +86,7 @@ func (s *Service) CompleteUpload(ctx context.Context, in CompleteInput) (Info, e
 		return Info{}, err
 	}
 	err = s.removeUpload(ctx, held)
-	s.logCleanup(ctx, "rows of a completed upload not removed", err)
+	s.logCleanup(ctx, "cannot remove the rows of a completed upload", err)
 	for _, manifest := range unused {
 		s.hint(hint{Released: blockapi.Released{
 			Bucket: in.Bucket, Key: in.Key, Version: in.Upload, Manifest: manifest, Settled: err == nil,
@@ -248,7 +248,7 @@ func (s *Service) pickParts(ctx context.Context, in CompleteInput, as cipher, he
 	for _, p := range picked[:len(picked)-1] {
 		if p.Manifest.Size < s.cfg.MinPartBytes {
 			return nil, nil, named(fault.Invalid, &Refusal{Err: ErrEntityTooSmall, Size: p.Manifest.Size, Limit: s.cfg.MinPartBytes, Part: p.number, ETag: etag(p.MD5, 0)},
-				"part %d has %d bytes, the least is %d", p.number, p.Manifest.Size, s.cfg.MinPartBytes)
+				"part %d has %d bytes, but the minimum is %d", p.number, p.Manifest.Size, s.cfg.MinPartBytes)
 		}
 	}
 	return picked, unused, nil
@@ -340,7 +340,7 @@ func wholeChecksum(held versions.HeldUpload, stated Checksum, parts []pickedPart
 	a, full := upload.Checksum, upload.FullObject
 	if a == record.NoChecksum && held.Metadata.Lock != "" {
 		if stated.Algorithm != "" {
-			return a, nil, invalid("An encrypted object in parts has a checksum only if its upload was created with one.")
+			return a, nil, invalid("An encrypted multipart object has a checksum only if its upload was created with one.")
 		}
 		return a, nil, nil
 	}

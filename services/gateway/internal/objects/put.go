@@ -75,7 +75,7 @@ func (s *Service) putSized(ctx context.Context, in PutInput, as encryptionPlan, 
 // checkSize holds a body to the size it announced.
 func checkSize(b Body, size int64) error {
 	if want := b.Size(); want >= 0 && want != size {
-		return invalid("the content is not of the %d bytes announced", want)
+		return invalid("the content does not have the declared size of %d bytes", want)
 	}
 	return nil
 }

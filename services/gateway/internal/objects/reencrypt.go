@@ -194,7 +194,7 @@ func (j *reencryption) cleanUp(ctx context.Context) {
 		clean, done := cleanupContext(ctx)
 		err := j.s.streams.Unclaim(clean, o)
 		if done(); err != nil {
-			j.s.logCleanup(ctx, "claims of a sealed version not removed; they will expire", err)
+			j.s.logCleanup(ctx, "cannot remove the claims of an encrypted version; they will expire", err)
 			break
 		}
 	}

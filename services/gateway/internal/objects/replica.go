@@ -105,7 +105,7 @@ func (s *Service) putReplica(ctx context.Context, in PutInput) (Info, error) {
 		return Info{}, err
 	}
 	if in.Secret != nil {
-		return Info{}, invalid("A replica cannot be encrypted with a key of the client.")
+		return Info{}, invalid("A replica cannot be encrypted with a customer-provided key.")
 	}
 	in.If.replica = in.Replica
 	info, refusal := s.put(ctx, in)

@@ -36,7 +36,7 @@ func (s *Service) closeWriter(ctx context.Context, w *blockstream.Writer, commit
 		ctx, done := cleanupContext(ctx)
 		defer done()
 		if err := s.streams.Unclaim(ctx, o); err != nil {
-			s.log.WarnContext(ctx, "claim of a stream not removed; it will expire", "error", err)
+			s.log.WarnContext(ctx, "cannot remove the claim of an upload; it will expire", "error", err)
 		}
 	}
 	if !committed {

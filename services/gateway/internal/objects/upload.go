@@ -25,10 +25,10 @@ func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (objec
 	}
 	if algorithm != record.NoChecksum {
 		if combines := checksum.Algorithm(in.Checksum).Combines(); in.FullObject && !combines {
-			return object.VersionID{}, invalid("%s cannot be had of a full object uploaded in parts", in.Checksum)
+			return object.VersionID{}, invalid("%s is not available as a full-object checksum of a multipart upload", in.Checksum)
 		}
 		if in.Checksum == CRC64NVME && !in.FullObject {
-			return object.VersionID{}, invalid("%s is of the full object only", in.Checksum)
+			return object.VersionID{}, invalid("%s is only available as a full-object checksum", in.Checksum)
 		}
 	}
 	id := s.newUploadID()
@@ -185,7 +185,7 @@ func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err
 		return PartInfo{}, err
 	}
 	if upload.Checksum != record.NoChecksum && part.Checksum != upload.Checksum {
-		return PartInfo{}, invalid("the upload is with %s checksums, the part is not", algorithms[upload.Checksum])
+		return PartInfo{}, invalid("the upload uses %s checksums, but the part does not", algorithms[upload.Checksum])
 	}
 	written, err := s.putPart(ctx, key, part)
 	if err != nil {
@@ -196,7 +196,7 @@ func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err
 	if _, err := s.upload(ctx, in.Location, in.Upload); err != nil {
 		if fault.Is(err, fault.NotFound) {
 			_, removeErr := s.rows.Put(ctx, key, nil)
-			s.logCleanup(ctx, "row of a part that came too late not removed", removeErr)
+			s.logCleanup(ctx, "cannot remove the row of a late part", removeErr)
 		}
 		return PartInfo{}, err
 	}

@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-var errZeroLimit = errors.New("the limit allows nothing at this hour")
+var errZeroLimit = errors.New("the bandwidth limit is 0 at this hour")
 
 // isZeroLimit reports whether a bandwidth limit is set to zero, which pauses the replication.
 func isZeroLimit(bitsPerSecond *int64) bool { return bitsPerSecond != nil && *bitsPerSecond == 0 }

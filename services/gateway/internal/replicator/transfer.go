@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errClientKey = errors.New("the object is encrypted with a key of the client (SSE-C), which Hangar does not have")
+	errClientKey = errors.New("the object is encrypted with a customer-provided key (SSE-C), which Hangar does not have")
 	// errReplaced is not a failure: the write that replaced or deleted the version has its own outbox
 	// entry.
 	errReplaced = errors.New("the version is gone")

@@ -60,7 +60,7 @@ func New(o Options) *Recorder {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	ready := func() error { return o.View().Cluster.Require(feature.Replicas, "A record of requests") }
+	ready := func() error { return o.View().Cluster.Require(feature.Replicas, "Auditing of requests") }
 	changes := audit.NewWriter(audit.Options{Rows: o.Rows, Log: audit.Changes, Targets: o.Targets, Ready: ready, Logger: o.Log})
 	r := &Recorder{
 		refusals: audit.NewAttempts(changes, refusalLimits, o.Now),

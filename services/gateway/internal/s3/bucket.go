@@ -96,7 +96,7 @@ func (conf *createConfiguration) settings(lock string, owned setting.Ownership) 
 		set("versioning", setting.Enabled)
 		set("objectLock", setting.ObjectLock{})
 	default:
-		return nil, badArgument(hdrLockBucket, lock, "The value of "+hdrLockBucket+" is true or false.")
+		return nil, badArgument(hdrLockBucket, lock, "The value of "+hdrLockBucket+" must be true or false.")
 	}
 	if owned.HasACLs() { // the other kind is so anyway
 		set("ownership", owned)

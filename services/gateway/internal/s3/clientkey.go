@@ -53,8 +53,8 @@ func (c *caller) clientKey(prefix string) (*clientkey.Key, error) {
 		return nil, nil //nolint:nilnil // the nil Key encrypts nothing
 	}
 	if !c.facts.Secure() {
-		return nil, fail(invalidRequest, "Requests specifying Server Side Encryption with Customer provided keys must be made over a secure connection. "+
-			"If this one was, as far as a proxy, the operator of Hangar can say so: HANGAR_BEHIND_TLS=true.")
+		return nil, fail(invalidRequest, "Requests specifying Server Side Encryption with Customer provided keys must be made over a "+
+			"secure connection. If a proxy terminates TLS, the operator can set HANGAR_BEHIND_TLS=true.")
 	}
 	if other := c.header(hdrEncryption); other != "" && prefix == hdrClientKey {
 		return nil, badArgument(hdrEncryption, other, "Server Side Encryption with Customer provided key is incompatible with the encryption method specified")

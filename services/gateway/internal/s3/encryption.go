@@ -22,8 +22,8 @@ const (
 )
 
 // ErrKeyless is the error that Options.Unsealed returns in a cluster without encryption keys.
-var ErrKeyless = fail(notImplemented, "This store has no key to encrypt with. Its operator can make one (hangar seal key new) and set HANGAR_SEAL_KEY, "+
-	"or say by HANGAR_S3_DISKS_ENCRYPTED=true that all disks are encrypted: then %s: %s is accepted.", hdrEncryption, aes256)
+var ErrKeyless = fail(notImplemented, "This store has no key to encrypt with. Its operator can create one (hangar seal key new) and set HANGAR_SEAL_KEY, "+
+	"or declare with HANGAR_S3_DISKS_ENCRYPTED=true that all disks are encrypted: then %s: %s is accepted.", hdrEncryption, aes256)
 
 // checkEncryption validates the server-side encryption that a request asks for. AES256 is accepted
 // if Hangar encrypts all new objects anyway, or if the operator has declared the disks encrypted.
@@ -67,7 +67,7 @@ func (a *API) checkSSEKMS() error {
 	if v, ok := a.View().(*control.View); ok && v.Seals().Begun() {
 		return nil
 	}
-	return fail(notImplemented, "This store has no named keys, which %s needs: hangar seal status tells its operator why. Ask for %s, or for nothing.", setting.KMS, aes256)
+	return fail(notImplemented, "This store has no named keys, which %s needs: hangar seal status tells its operator why. Ask for %s, or omit the header.", setting.KMS, aes256)
 }
 
 // encryptsAtRest reports whether Hangar encrypts new objects that come without an SSE-C key.

@@ -116,7 +116,7 @@ var sentinels = []webapi.Sentinel{
 	{objects.ErrOtherVersion, replicaConflict},
 	{sealkey.ErrUnknown, code("KMS.NotFoundException", http.StatusBadRequest, "There is no such key.")},
 	{sealkey.ErrRetired, code("KMS.DisabledException", http.StatusBadRequest, "The key is retired.")},
-	{seal.ErrNoKey, code("KMS.NotFoundException", http.StatusBadRequest, "A key is missing that the object is encrypted with.")},
+	{seal.ErrNoKey, code("KMS.NotFoundException", http.StatusBadRequest, "The key that the object is encrypted with is missing.")},
 }
 
 // The codes that several errors lead to.
@@ -145,7 +145,7 @@ var kinds = map[fault.Kind]webapi.Code{
 	fault.Unavailable:    serviceUnavailable,
 	fault.Indeterminate:  code("ServiceUnavailable", http.StatusServiceUnavailable, "It is not known whether the request took effect. Please try again."),
 	fault.Overloaded:     slowDown,
-	fault.StorageFull:    code("InsufficientStorage", http.StatusInsufficientStorage, "The storage takes no writes: it is full, or its disks are read-only. What is stored can still be read."),
+	fault.StorageFull:    code("InsufficientStorage", http.StatusInsufficientStorage, "The storage refuses writes: it is full, or its disks are read-only. Existing data can still be read."),
 	fault.Corrupt:        code("InternalError", http.StatusInternalServerError, "The stored data could not be verified."),
 	fault.OldEpoch:       serviceUnavailable,
 	fault.Canceled:       serviceUnavailable,

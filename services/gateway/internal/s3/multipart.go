@@ -19,7 +19,7 @@ import (
 
 func (a *API) createUpload(c *call) (*httpd.Response, error) {
 	if c.unpacks() {
-		return nil, fail(notImplemented, "An archive that is to be unpacked has to be uploaded at once, not in parts.")
+		return nil, fail(notImplemented, "An archive for auto-extraction must be sent in a single PUT, not as a multipart upload.")
 	}
 	meta, err := c.metadata()
 	if err != nil {

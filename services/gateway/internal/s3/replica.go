@@ -85,7 +85,7 @@ func (c *call) replica() (*objects.Replica, error) {
 	case !named && c.route.op != "CompleteMultipartUpload":
 		return nil, badArgument("versionId", id, "A replica needs the id of its version.")
 	case c.header(sourceSealedKey) != "" || c.header(metaPrefix+sourceSealedKey) != "" || c.sseKey != nil:
-		return nil, fail(notImplemented, "Objects that are encrypted with a key of the client (SSE-C) cannot be replicated to Hangar.")
+		return nil, fail(notImplemented, "Objects that are encrypted with a customer-provided key (SSE-C) cannot be replicated to Hangar.")
 	}
 	r := &objects.Replica{ETag: unquote(c.header(hdrSourceETag))}
 	if r.Imported = c.header(hdrImport) != ""; r.Imported && !named {

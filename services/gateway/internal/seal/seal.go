@@ -109,7 +109,7 @@ func (n ObjectRef) place() clientkey.Place {
 var ErrNoKey = sealkey.ErrMissing
 
 // errTampered means that a ciphertext failed authentication.
-var errTampered = errors.New("it was changed or moved since it was sealed")
+var errTampered = errors.New("it was modified or moved after it was encrypted")
 
 // master finds a master key by id. Errors: ErrNoKey, with the kind Invalid because a retry does not
 // help.

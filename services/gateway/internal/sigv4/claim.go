@@ -63,7 +63,7 @@ func (s *scratch) readClaim(r *Request) (*claim, error) {
 	for _, name := range [...]string{"host", "authorization", "date", "x-amz-date",
 		"x-amz-content-sha256", "x-amz-security-token"} {
 		if _, n := r.Headers.Get(name); n > 1 {
-			return nil, invalid(ErrInvalidArgument, "the header %s came more than once", name)
+			return nil, invalid(ErrInvalidArgument, "the header %s was sent more than once", name)
 		}
 	}
 	auth, inHeader := r.Headers.Get("authorization")

@@ -14,8 +14,8 @@ func proxyHint(r *Request) string {
 	if !hostReplaced(r) {
 		return ""
 	}
-	return fmt.Sprintf(" The request came through a proxy with 'Host: %.100s'; if the client was told another address, "+
-		"let the proxy pass on the client's Host, which is signed.", r.Host)
+	return fmt.Sprintf(" The request came through a proxy with 'Host: %.100s'; if the client uses another "+
+		"address, make the proxy forward the client's Host, which is signed.", r.Host)
 }
 
 // hostReplaced reports whether a proxy probably rewrote the Host header: either Host differs from

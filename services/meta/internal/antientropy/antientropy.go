@@ -294,7 +294,7 @@ func (w *Worker) resume(ctx context.Context) {
 		err = w.play(ctx, ring.Epoch, mark.Peer, ResumeRound(Rest{shared, mark.After}))
 	}
 	if err != nil && ctx.Err() == nil {
-		w.Log.InfoContext(ctx, "a repair begins again from its start", "error", err)
+		w.Log.InfoContext(ctx, "a repair restarts from the beginning", "error", err)
 	}
 }
 
@@ -404,7 +404,7 @@ func (w *Worker) list(ctx context.Context, epoch uint64, n object.NodeID, r *Rou
 }
 
 func left(epoch uint64) error {
-	return fault.New(fault.Unavailable, "the layout of epoch %d has been left", epoch)
+	return fault.New(fault.Unavailable, "the layout of epoch %d is outdated", epoch)
 }
 
 // mend repairs rows that this node and another have differently, and returns how

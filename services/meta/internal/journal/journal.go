@@ -239,7 +239,7 @@ func (s *Store) MaxBatchBytes() int {
 // until the store is opened again. It never waits.
 func (s *Store) Failed() error {
 	if err := s.failed.Load(); err != nil {
-		return fault.Wrap(fault.StorageFull, *err, "no writes are taken until a restart, since a commit failed")
+		return fault.Wrap(fault.StorageFull, *err, "writes are refused until a restart, since a commit failed")
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func (s *Store) lacking(format string, args ...any) error {
 	if !s.opts.Restored {
 		return fault.Wrap(fault.Corrupt, ErrLacking, format, args...)
 	}
-	s.opts.Log.LogAttrs(context.Background(), slog.LevelWarn, "acknowledged changes are given up", slog.String("why", fmt.Sprintf(format, args...)))
+	s.opts.Log.LogAttrs(context.Background(), slog.LevelWarn, "accepting the loss of acknowledged changes", slog.String("why", fmt.Sprintf(format, args...)))
 	return nil
 }
 

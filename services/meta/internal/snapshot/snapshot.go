@@ -215,13 +215,13 @@ func (m *Maker) clear() error {
 func Read(from string) (a About, err error) {
 	b, err := os.ReadFile(filepath.Join(from, aboutFile))
 	if err != nil {
-		return a, fault.Wrap(fault.NotFound, err, "%s is no snapshot", from)
+		return a, fault.Wrap(fault.NotFound, err, "%s is not a snapshot", from)
 	}
 	if err := json.Unmarshal(b, &a); err != nil {
 		return a, fault.Wrap(fault.Corrupt, err, "%s", filepath.Join(from, aboutFile))
 	}
 	if a.Format != formatVersion {
-		return a, fault.New(fault.Invalid, "a snapshot of format %d; this program knows %d", a.Format, formatVersion)
+		return a, fault.New(fault.Invalid, "the snapshot has format %d, but this version supports %d", a.Format, formatVersion)
 	}
 	return a, nil
 }

@@ -110,7 +110,7 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 			row.BodyBytes = len(row.Value.Body)
 		}
 		if row.BodyApart() && c.place == (segment.Location{}) {
-			return reply, nil, fault.New(fault.Unavailable, "the row was forgotten meanwhile: try again")
+			return reply, nil, fault.New(fault.Unavailable, "the row's tombstone was collected meanwhile: try again")
 		}
 		if row.Change, err = numbered(tx.Tx, c.key.Table); err != nil {
 			return reply, nil, err

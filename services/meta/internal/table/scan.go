@@ -344,7 +344,7 @@ func (t *Table) Counters(ctx context.Context, table metaapi.Table, b object.Buck
 	}
 	defer t.leave()
 	if t.uncounted.Load() {
-		return nil, fault.New(fault.Unavailable, "rows are being counted anew, since some were lost")
+		return nil, fault.New(fault.Unavailable, "rows are being recounted, because some were lost")
 	}
 	if b.IsZero() {
 		return t.allCounters(ctx, table)

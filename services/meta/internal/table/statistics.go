@@ -59,7 +59,7 @@ func (t *Table) held() (Sizes, error) {
 	return s, nil
 }
 
-var errNotCounted = fault.New(fault.Unavailable, "the node is still counting what it holds")
+var errNotCounted = fault.New(fault.Unavailable, "the node is still counting its rows")
 
 // allCounters is Counters of all buckets together.
 func (t *Table) allCounters(ctx context.Context, table metaapi.Table) (metaapi.PartitionCounters, error) {

@@ -99,7 +99,7 @@ func Open(store kv.Store, writer *kv.Committer, log *bodies.Log, bits uint8, inc
 			return err
 		}
 		if d.Born != bits {
-			return fault.New(fault.Invalid, "the store is of a cluster born with %d partition bits, this one was with %d", d.Born, bits)
+			return fault.New(fault.Invalid, "the store belongs to a cluster created with %d partition bits, but this cluster was created with %d", d.Born, bits)
 		}
 		t.division.Store(&d)
 		return t.load(r)

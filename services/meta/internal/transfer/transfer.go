@@ -109,14 +109,14 @@ func (w *Worker) Transfer(_ context.Context, t nodeapi.Transfer) (nodeapi.Progre
 	case ring.Epoch > t.Epoch:
 		return nodeapi.Progress{}, fault.New(fault.Conflict, "the change of epoch %d is over: the layout is at %d", t.Epoch, ring.Epoch)
 	case !ring.Joint():
-		return nodeapi.Progress{}, fault.New(fault.Invalid, "the layout of epoch %d is at rest", t.Epoch)
+		return nodeapi.Progress{}, fault.New(fault.Invalid, "the layout of epoch %d has no change in progress", t.Epoch)
 	case !slices.IsSorted(t.Partitions) || len(t.Partitions) > 0 && int(t.Partitions[len(t.Partitions)-1]) >= len(ring.Assign):
-		return nodeapi.Progress{}, fault.New(fault.Invalid, "the partitions of the order do not ascend or are none of the layout")
+		return nodeapi.Progress{}, fault.New(fault.Invalid, "the requested partitions are out of order, or not in the layout")
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.copy.Epoch > t.Epoch {
-		return nodeapi.Progress{}, fault.New(fault.Conflict, "the change of epoch %d is over: there was an order of %d", t.Epoch, w.copy.Epoch)
+		return nodeapi.Progress{}, fault.New(fault.Conflict, "the change of epoch %d is over: a request was received for epoch %d", t.Epoch, w.copy.Epoch)
 	}
 	if w.copy.Epoch < t.Epoch {
 		// Not recorded before there is a position: the driver repeats the order.

@@ -66,7 +66,7 @@ var local = []string{"localhost", "127.0.0.1", "::1"}
 func Make(o Options) error {
 	for _, s := range o.NewPasswords {
 		if !slices.ContainsFunc(broker.Users(), func(u broker.User) bool { return u.Service == s }) {
-			return fmt.Errorf("no service is called %q: there are gateway, meta, blocks and admin", s)
+			return fmt.Errorf("unknown service %q: the services are gateway, meta, blocks and admin", s)
 		}
 	}
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {

@@ -124,7 +124,7 @@ func (c *Codec) Decode(b blockapi.Block) (plain []byte, own bool, err error) {
 		if own {
 			c.buffers.Put(plain)
 		}
-		return nil, false, fault.New(fault.Corrupt, "block %s has other content than its hash says", b.Hash)
+		return nil, false, fault.New(fault.Corrupt, "block %s does not match its hash", b.Hash)
 	}
 	return plain, own, nil
 }

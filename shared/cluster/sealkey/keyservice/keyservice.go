@@ -25,14 +25,14 @@ import (
 
 // Config holds the settings for root keys and key services; see package config.
 type Config struct {
-	Keys       string `env:"HANGAR_SEAL_KEY" file:"true" desc:"Root keys that objects and secrets are encrypted with, made by hangar seal key new: the first encrypts, all decrypt. For gateways and admin processes. Without a key everything is stored as it is"`
+	Keys       string `env:"HANGAR_SEAL_KEY" file:"true" desc:"Root keys for encryption at rest, from hangar seal key new: the first encrypts, and all decrypt. Set it on gateways and admin processes. Without a key, data is stored in plaintext"`
 	VaultAddr  string `env:"HANGAR_SEAL_VAULT_ADDR" desc:"Address of the Vault or OpenBao server whose transit engine unwraps root keys, such as https://vault.example.org:8200"`
 	VaultToken string `env:"HANGAR_SEAL_VAULT_TOKEN" file:"true" desc:"Token for that server; empty behind a Vault proxy that adds a token"`
 	VaultMount string `env:"HANGAR_SEAL_VAULT_MOUNT" envDefault:"transit" desc:"Path of the transit engine, with the namespace before it if there is one"`
 	KESAddr    string `env:"HANGAR_SEAL_KES_ADDR" desc:"Address of the KES server that unwraps root keys, such as https://kes.example.org:7373"`
-	Cert       string `env:"HANGAR_SEAL_TLS_CERT" desc:"File with the certificate that Hangar shows to the key service; KES needs one"`
-	Key        string `env:"HANGAR_SEAL_TLS_KEY" desc:"File with the key of that certificate"`
-	CA         string `env:"HANGAR_SEAL_TLS_CA" desc:"File with the authority that signed the certificate of the key service; empty: the authorities of the system"`
+	Cert       string `env:"HANGAR_SEAL_TLS_CERT" desc:"File with the client certificate for the key service; required for KES"`
+	Key        string `env:"HANGAR_SEAL_TLS_KEY" desc:"File with the private key of that certificate"`
+	CA         string `env:"HANGAR_SEAL_TLS_CA" desc:"File with the CA certificate of the key service; empty: the system's CAs"`
 }
 
 // Lines parses the root keys. It fails if a wrapped key needs a key service that is not configured.
@@ -91,7 +91,7 @@ func (c *Config) Unwrap(ctx context.Context, l sealkey.Line) (k sealkey.Key, err
 		k, err = sealkey.FromSecret(secret)
 	}
 	if err != nil || k.ID() != l.ID {
-		return sealkey.Key{}, fmt.Errorf("%s answered with something else than key %s", l.Wrapped.Service, l.ID)
+		return sealkey.Key{}, fmt.Errorf("%s returned a key other than %s", l.Wrapped.Service, l.ID)
 	}
 	return k, nil
 }

@@ -208,11 +208,11 @@ func (s *Store) Writable() error { return s.room(s.opt.ReserveBytes) }
 // room is nil when no commit has failed and more space than reserve is left.
 func (s *Store) room(reserve int64) error {
 	if err := s.failed.Load(); err != nil {
-		return fault.Wrap(fault.StorageFull, *err, "%s takes no writes since a commit failed", s.dir)
+		return fault.Wrap(fault.StorageFull, *err, "%s refuses writes since a commit failed", s.dir)
 	}
 	free, err := s.space.Free(reserve)
 	if err != nil {
-		return fault.Wrap(fault.StorageFull, err, "cannot tell the free space of %s", s.dir)
+		return fault.Wrap(fault.StorageFull, err, "cannot determine the free space of %s", s.dir)
 	}
 	if free < reserve {
 		return fault.New(fault.StorageFull, "%s", freespace.Lack(s.dir, free, reserve))

@@ -118,7 +118,7 @@ func loadDamage(dir string) (damages, error) {
 	}
 	err := readJSON(filepath.Join(dir, damageFile), &file)
 	if err == nil && file.Format > damageFormat {
-		err = fault.New(fault.Invalid, "%s is of format %d, this program knows %d", damageFile, file.Format, damageFormat)
+		err = fault.New(fault.Invalid, "%s has format %d, but this version supports %d", damageFile, file.Format, damageFormat)
 	}
 	return file.Damage, err
 }

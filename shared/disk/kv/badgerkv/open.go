@@ -50,7 +50,7 @@ func Open(dir string, opt Options) (*Store, error) {
 	}
 	free, err := s.space.Free(opt.openBytes())
 	if err != nil {
-		return nil, fault.Wrap(fault.StorageFull, err, "cannot tell the free space of %s", dir)
+		return nil, fault.Wrap(fault.StorageFull, err, "cannot determine the free space of %s", dir)
 	}
 	if need := opt.openBytes(); free < need {
 		return nil, fault.New(fault.StorageFull, "%s", freespace.Lack(dir, free, need))

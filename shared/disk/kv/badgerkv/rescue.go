@@ -46,7 +46,7 @@ func (s *Store) rescue(intactAt time.Time) time.Time {
 		for name := range removed {
 			names = append(names, name)
 		}
-		s.opt.Log.Error("files were removed while they were in use: their content is put back", "dir", s.dir, "files", strings.Join(names, " "))
+		s.opt.Log.Error("files were removed while they were in use: restoring their content", "dir", s.dir, "files", strings.Join(names, " "))
 		s.reopen(func() error { return restoreFiles(s.dir, removed) })
 		return intactAt
 	}
@@ -64,7 +64,7 @@ func (s *Store) rescue(intactAt time.Time) time.Time {
 func (s *Store) refuseWrites(why error) {
 	err := fault.Wrap(fault.Internal, why, "the store")
 	if s.failed.CompareAndSwap(nil, &err) {
-		s.opt.Log.Error("a store takes no writes", "dir", s.dir, "error", why)
+		s.opt.Log.Error("a store refuses writes", "dir", s.dir, "error", why)
 	}
 }
 

@@ -201,7 +201,7 @@ func (e *element) fillText(v reflect.Value) error {
 		value = reflect.New(v.Type().Elem()).Elem()
 	}
 	if len(e.inner) > 0 || e.form == object || e.form == list || e.form == null || e.form == boolean && value.Kind() != reflect.Bool {
-		return fmt.Errorf("%s is one value", e.name)
+		return fmt.Errorf("%s must be a single value", e.name)
 	}
 	if value.Kind() != reflect.String {
 		if e.text = strings.TrimSpace(e.text); e.text == "" && e.form == xmlNode {

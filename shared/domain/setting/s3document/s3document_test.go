@@ -75,10 +75,10 @@ func TestHalfARuleIsRefused(t *testing.T) {
 		`{"Rule":[{"Filter":""}]}`:                                        "Filter has elements",
 		`{"Rule":[{"Filter":[]}]}`:                                        "Filter has elements",
 		`{"Rule":[{"Filter":[{"Prefix":"a"}]}]}`:                          "Filter has elements",
-		`{"Rule":[{"Filter":{"Prefix":{}}}]}`:                             "Prefix is one value",
-		`{"Rule":[{"Filter":{"Prefix":["a"]}}]}`:                          "Prefix is one value",
-		`{"Rule":[{"Filter":{"Prefix":false}}]}`:                          "Prefix is one value",
-		`{"Rule":[{"Filter":{"Word":[null]}}]}`:                           "Word is one value",
+		`{"Rule":[{"Filter":{"Prefix":{}}}]}`:                             "Prefix must be a single value",
+		`{"Rule":[{"Filter":{"Prefix":["a"]}}]}`:                          "Prefix must be a single value",
+		`{"Rule":[{"Filter":{"Prefix":false}}]}`:                          "Prefix must be a single value",
+		`{"Rule":[{"Filter":{"Word":[null]}}]}`:                           "Word must be a single value",
 		`{"Rule":[null]}`:                                                 "Rule has elements",
 		`{"Rule":[{"Days":""}]}`:                                          "Days",
 		`{"Rule":[{"Days":1.5}]}`:                                         "Days",
@@ -88,7 +88,7 @@ func TestHalfARuleIsRefused(t *testing.T) {
 		`<Rules><Rule><Filter><prefix>a</prefix></Filter></Rule></Rules>`: "Filter has no prefix",
 		`<Rules><Rule><Filter>a</Filter></Rule></Rules>`:                  "Filter has elements",
 		`<Rules><Rule><ID>a</ID><ID>b</ID></Rule></Rules>`:                "more than one ID",
-		`<Rules><Rule><ID><b/></ID></Rule></Rules>`:                       "ID is one value",
+		`<Rules><Rule><ID><b/></ID></Rule></Rules>`:                       "ID must be a single value",
 		`<Rule/>`: "the document is called Rule",
 	} {
 		var err error

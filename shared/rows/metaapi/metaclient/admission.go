@@ -42,4 +42,4 @@ func (a *admitted) renew(ctx context.Context) (err error) {
 }
 
 // errBehind is what a member's refusal is reported as, should it be the last word.
-var errBehind = fault.New(fault.Unavailable, "access was changed, and this process has not heard of it yet")
+var errBehind = fault.New(fault.Unavailable, "permissions have changed, and this process has not received the change yet")

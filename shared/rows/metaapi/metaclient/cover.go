@@ -117,7 +117,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 		nodes, err := c.covering(p, parts(p), lost, one)
 		if err != nil {
 			if k := fault.KindOf(last); last != nil && failure(last) == register.Refusing {
-				return failednodes.Wrap(fault.Wrap(k, last, "too few metadata nodes are willing"), slices.Collect(maps.Keys(failed))...)
+				return failednodes.Wrap(fault.Wrap(k, last, "too few metadata nodes accepted the request"), slices.Collect(maps.Keys(failed))...)
 			}
 			if last == nil {
 				last = err
@@ -262,7 +262,7 @@ func coverFor(ring *layout.Ring, parts []layout.Partition, w wish, one bool, hea
 			}
 		}
 		if most == 0 {
-			return nil, fault.New(fault.Unavailable, "too few metadata nodes are there to cover every partition")
+			return nil, fault.New(fault.Unavailable, "too few metadata nodes are available to cover every partition")
 		}
 		chosen = append(chosen, ring.Nodes[best])
 		c.take(best)

@@ -74,7 +74,7 @@ func parseMark(b metaapi.Mark, of uint64) (m mark, err error) {
 	if len(b) == 0 {
 		return m, nil
 	}
-	bad := fault.New(fault.Invalid, "this is no mark of changes: ask without one")
+	bad := fault.New(fault.Invalid, "invalid change marker: repeat the request without one")
 	if len(b) < 1+8+1+1+markSumBytes || len(b) > MaxMarkBytes || b[0] != markVersion {
 		return m, bad
 	}
@@ -83,7 +83,7 @@ func parseMark(b metaapi.Mark, of uint64) (m mark, err error) {
 		return m, bad
 	}
 	if binary.BigEndian.Uint64(rest[1:]) != of {
-		return m, fault.New(fault.Invalid, "this mark of changes is of another partition key: ask without one")
+		return m, fault.New(fault.Invalid, "the change marker belongs to another partition key: repeat the request without one")
 	}
 	var ok bool
 	if m.base, rest, ok = cutSeen(rest[1+8:]); !ok || len(rest) == 0 || rest[0] > 1 {

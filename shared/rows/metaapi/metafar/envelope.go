@@ -33,7 +33,7 @@ const (
 
 var (
 	castagnoli         = crc32.MakeTable(crc32.Castagnoli)
-	errCorruptEnvelope = fault.New(fault.Indeterminate, "a request was damaged on its way")
+	errCorruptEnvelope = fault.New(fault.Indeterminate, "a request was corrupted in transit")
 
 	encoder = sync.OnceValues(func() (*zstd.Encoder, error) {
 		return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2), zstd.WithWindowSize(1<<20),

@@ -186,7 +186,7 @@ func (o *relayRound) send(ctx context.Context, to address, onward []address) {
 			return true
 		})
 		if err != nil {
-			a.Err = fault.Wrap(fault.Indeterminate, err, "no answer came")
+			a.Err = fault.Wrap(fault.Indeterminate, err, "no response")
 		}
 		if o.Far(to.node) {
 			o.mu.Lock()

@@ -44,7 +44,7 @@ async function show() {
   const place = el('div', {}, el('p', { class: 'dim' }, 'Loading…'));
   fill(main, place);
   if (!name) {
-    fill(place, el('h1', {}, 'No page is for you'), el('p', {}, 'The scope of this admin token has none of the operations that pages begin with, such as GetClusterHealth or ListBuckets.'));
+    fill(place, el('h1', {}, 'No accessible pages'), el('p', {}, 'The scope of this admin token has none of the operations that the pages need, such as GetClusterHealth or ListBuckets.'));
     return;
   }
   try {
@@ -71,7 +71,7 @@ function frame() {
     allowed().map(([p, title]) => { const a = el('a', { href: link(p) }, icon(p), title); a.dataset.page = p; return a; }),
     el('div', { class: 'who' }, 'Signed in as ' + me.name, el('button', { class: 'plain', onclick: signOut }, 'Sign out')));
   fill(document.body,
-    el('a', { class: 'skip', href: '#main', onclick: (e) => { e.preventDefault(); document.querySelector('main h1')?.focus(); } }, 'To the content'),
+    el('a', { class: 'skip', href: '#main', onclick: (e) => { e.preventDefault(); document.querySelector('main h1')?.focus(); } }, 'Skip to content'),
     el('div', { class: 'shell' }, nav, el('main', { id: 'main' })));
   window.onhashchange = show;
   show();
@@ -100,8 +100,8 @@ function signIn() {
   fill(document.body, el('main', { class: 'sign-in' }, el('h1', { class: 'brand' }, icon('brand'), 'Hangar'),
     el('form', { class: 'card', onsubmit: enter(() => ({ accessKeyId: id.value.trim(), secretAccessKey: secret.value.trim() })) }, el('h2', {}, 'Your files'),
       el('label', {}, 'Access key', id), el('label', {}, 'Secret key', secret), el('button', { class: 'first' }, 'Sign in')),
-    el('form', { class: 'card', onsubmit: enter(() => ({ token: token.value.trim() })) }, el('h2', {}, 'The whole cluster'),
-      el('label', {}, 'Admin token', token, el('span', { class: 'hint' }, 'Or type hangar console on the server: it prints a link that signs in.')), el('button', {}, 'Sign in'))));
+    el('form', { class: 'card', onsubmit: enter(() => ({ token: token.value.trim() })) }, el('h2', {}, 'Cluster administration'),
+      el('label', {}, 'Admin token', token, el('span', { class: 'hint' }, 'Or run hangar console on the server to get a sign-in link.')), el('button', {}, 'Sign in'))));
   document.title = 'Sign in · Hangar';
   id.focus();
 }

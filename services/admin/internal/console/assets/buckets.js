@@ -34,7 +34,7 @@ async function mine(place, me) {
   const doc = await xml(await s3({ method: 'GET', bucket: '' }));
   const all = [...doc.querySelectorAll('Bucket')].map((b) => ({ name: textOf(b, 'Name'), created: textOf(b, 'CreationDate') }));
   const files = (b) => (me.folders?.[b.name] || ['']).map((f, i) => [i > 0 && ', ', el('a', { href: link('buckets', b.name, 'files', ...f ? [f] : []) }, f ? `${b.name}/${f}` : b.name)]);
-  frame(place, me.createBucket && createOwn, all.length > 0 && browse('my buckets', all, { first: 0, found: (b) => [b.name, ...me.folders?.[b.name] || []], none: 'No bucket has such a name.',
+  frame(place, me.createBucket && createOwn, all.length > 0 && browse('my buckets', all, { first: 0, found: (b) => [b.name, ...me.folders?.[b.name] || []], none: 'No matching bucket.',
     columns: [{ title: 'Name', class: 'name', cell: files, by: (b) => b.name }, { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created }] }),
   'This key has no access to a bucket yet. The operator of the cluster can grant access.');
 }
@@ -84,7 +84,7 @@ async function listed(name, pageSize) {
       { title: 'Access', class: 'optional', cell: of(access) }] : [],
     { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created },
     { title: '', cell: (b) => el('a', { href: link('buckets', b.id), 'aria-label': 'Settings of ' + nameOf(b) }, 'Settings') }];
-  return all.length > 0 && browse(name, all, { columns, first: 0, found: names, learn, none: 'No bucket has such a name.', pageSize });
+  return all.length > 0 && browse(name, all, { columns, first: 0, found: names, learn, none: 'No matching bucket.', pageSize });
 }
 
 const nameField = ['name', 'Name', { required: true, minlength: 3, maxlength: 63, pattern: '[a-z0-9][a-z0-9.\\-]*', spellcheck: 'false', autocapitalize: 'off' }, 'Lowercase letters, digits, dots and hyphens.'];
@@ -156,7 +156,7 @@ function grants(b, id, again) {
   return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Access'), el('span', { class: 'end row' }, may('CheckAccess') && el('button', { onclick: () => attempt(check) }, 'Check access'),
     may('CreateKey') && may('AllowBucketKey') && el('button', { onclick: async () => { if (await createKey({ id, name: nameOf(b) })) again(); } }, 'New key'),
     may('AllowBucketKey') && may('ListKeys') && el('button', { onclick: () => attempt(() => grant(b, again)) }, 'Grant access'))),
-  keys.length ? browse('keys of ' + id, keys, { columns, first: 0, found: (k) => [k.name, k.id || ''], none: 'No key has such a name.' }) : el('p', { class: 'dim' }, 'No key has access yet.'));
+  keys.length ? browse('keys of ' + id, keys, { columns, first: 0, found: (k) => [k.name, k.id || ''], none: 'No matching key.' }) : el('p', { class: 'dim' }, 'No key has access yet.'));
 }
 
 async function grant(b, again) {
@@ -227,7 +227,7 @@ function called(b, id, me, again) {
   const remove = () => form('Remove an alias', [['name', 'Alias', b.globalAliases.map((n) => [n, n])]], 'Next',
     async (v) => Boolean(await confirm('Remove the alias?', [['Clients no longer find the bucket as ', named(v.name), '.']], 'Remove', true)) && alias('RemoveBucketAlias', v.name, ' removed.'));
   const drop = async () => {
-    if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, also if a client still sends parts.'], 'Delete') && await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Incomplete uploads deleted.')) again();
+    if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, even if a client still sends parts.'], 'Delete') && await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Incomplete uploads deleted.')) again();
   };
   const end = async () => {
     if (!await confirm('Delete the bucket?', [[named(nameOf(b)), ' has to be empty.'], 'Aliases and settings of the bucket are deleted too.'], 'Delete', true)) return;

@@ -95,7 +95,7 @@ export function chart(title, lines, { begin, step, words }) {
   };
   const hide = () => { at.setAttribute('x1', -9); at.setAttribute('x2', -9); read.textContent = ''; };
   const peaks = lines.map((l) => { const m = most(l.values); return `${l.name} at most ${words(m)}${m ? ' at ' + clock(time(l.values.indexOf(m))) : ''}`; }).join('; ');
-  const drawing = svg('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img', tabindex: 0, 'aria-label': `${title} over the last day: ${peaks}. Arrow keys read it.` },
+  const drawing = svg('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img', tabindex: 0, 'aria-label': `${title} over the last day: ${peaks}. Use the arrow keys to read the values.` },
     svg('line', { x1: 0, x2: width, y1: 0, y2: 0 }), svg('line', { x1: 0, x2: width, y1: height / 2, y2: height / 2 }),
     lines.map((l, i) => { const [line, area] = course(l.values, top); return [svg('path', { d: area, class: 'fill ' + tones[i] }), svg('path', { d: line, class: tones[i] })]; }), at);
   drawing.addEventListener('pointermove', (e) => { const r = drawing.getBoundingClientRect(); show(Math.round((e.clientX - r.left) / r.width * (count - 1))); });

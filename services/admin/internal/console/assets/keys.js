@@ -41,7 +41,7 @@ async function list(place) {
     ...may('DeleteKey') ? [{ title: '', class: 'optional does', cell: (k) => el('button', { class: 'plain bad', 'aria-label': 'Delete ' + label(k, all), onclick: async () => { if (await remove(k.id, label(k, all))) attempt(() => list(place)); } }, 'Delete') }] : []];
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Keys'), may('CreateKey') && el('button', { class: 'first end', onclick: newKey }, 'New key')),
     all.length === 0 ? el('div', { class: 'card empty' }, icon('keys'), el('p', {}, 'Applications and people use buckets with an access key. Give each its own key, so that you can revoke one at a time.'))
-      : el('div', { class: 'card' }, browse('keys', all, { columns, first: 0, found: (k) => [k.name, k.id], learn, none: 'No key has such a name.' })));
+      : el('div', { class: 'card' }, browse('keys', all, { columns, first: 0, found: (k) => [k.name, k.id], learn, none: 'No matching key.' })));
 }
 
 export const newKey = () => attempt(async () => {
@@ -58,7 +58,7 @@ async function stillPublic() {
 
 // remove deletes a key after asking, and says whether the key is gone.
 async function remove(id, name) {
-  return await confirm('Delete the key?', [['Clients that use ', named(name), ' are refused at once.'], 'Files that were stored with the key stay.', await attempt(stillPublic)], 'Delete', true)
+  return await confirm('Delete the key?', [['Clients that use ', named(name), ' are refused at once.'], 'Files that were stored with the key are kept.', await attempt(stillPublic)], 'Delete', true)
     && attempt(async () => { await post('DeleteKey', undefined, { id }); return true; }, ['Key ', named(name), ' deleted.']);
 }
 
@@ -115,7 +115,7 @@ async function one(place, id) {
   };
   const renew = async () => {
     const renewed = await form('Rotate the secret', [['keep', 'The old secret', [[7 * 86400, 'stays valid for a week'], [86400, 'stays valid for a day'], [0, 'is revoked now, because it has leaked']],
-      'Give clients the new secret before the old one ends. Service accounts of the key keep their own secrets.']], 'Rotate', (v) => post('RenewKey', { keepSeconds: Number(v.keep) }, { id }));
+      'Give clients the new secret before the old one expires. Service accounts of the key keep their own secrets.']], 'Rotate', (v) => post('RenewKey', { keepSeconds: Number(v.keep) }, { id }));
     if (renewed) { await secret(renewed, usable(k)[0]?.name); again(); }
   };
   const toggle = async () => {
@@ -125,11 +125,11 @@ async function one(place, id) {
   const creates = k.permissions.createBucket;
   const columns = [{ title: 'Bucket', class: 'name', cell: (b) => el('a', { href: bucketPage(b.bucketId) }, b.name), by: (b) => b.name }, { title: 'Access', class: 'name', cell: (b) => b.principals.map(grantLines) }];
   fill(place, el('p', { class: 'path' }, el('a', { href: link('keys') }, 'Keys')), el('div', { class: 'head' }, el('h1', {}, name), disabledTag(k)),
-    el('section', { class: 'card' }, el('dl', { class: 'facts' }, el('dt', {}, 'ID'), el('dd', {}, k.accessKeyId, ' ', copy(k.accessKeyId)), el('dt', {}, 'Expires'), el('dd', {}, ends(k)), k.oldSecretExpiration && [el('dt', {}, 'Old secret'), el('dd', {}, `ends ${ago(k.oldSecretExpiration)}; last use: ${lastUsed(k.lastUse, k.lastUse?.oldSecret)}`)],
+    el('section', { class: 'card' }, el('dl', { class: 'facts' }, el('dt', {}, 'ID'), el('dd', {}, k.accessKeyId, ' ', copy(k.accessKeyId)), el('dt', {}, 'Expires'), el('dd', {}, ends(k)), k.oldSecretExpiration && [el('dt', {}, 'Old secret'), el('dd', {}, `expires ${ago(k.oldSecretExpiration)}; last use: ${lastUsed(k.lastUse, k.lastUse?.oldSecret)}`)],
       el('dt', {}, 'Last used'), el('dd', {}, lastUsed(k.lastUse, k.lastUse?.time)), k.serviceAccounts && [el('dt', {}, 'Service accounts'), el('dd', {}, k.serviceAccounts.join(', '))],
       el('dt', {}, 'May create buckets'), el('dd', {}, creates ? 'yes' : k.createsByPolicy ? 'as far as its attached policies or its parent key allow' : 'no'), el('dt', {}, 'Created'), el('dd', {}, ago(k.created))),
     k.policy && el('details', {}, el('summary', {}, 'Policy'), el('pre', { tabindex: 0 }, JSON.stringify(k.policy, null, 2))),
     el('div', { class: 'row' }, may('UpdateKey') && [el('button', { onclick: rename }, 'Rename'), el('button', { onclick: expire }, 'Set expiry'), el('button', { onclick: () => attempt(toggle) }, k.disabled ? 'Enable' : 'Disable'), el('button', { onclick: () => attempt(() => update(creates ? { deny: { createBucket: true } } : { allow: { createBucket: true } })) }, creates ? 'Forbid creating buckets' : 'Allow creating buckets')],
       may('RenewKey') && el('button', { onclick: renew }, 'Rotate the secret'), k.oldSecretExpiration && may('EndOldSecret') && el('button', { onclick: endOldSecret }, 'Revoke the old secret'), may('DeleteKey') && el('button', { class: 'danger end', onclick: end }, 'Delete key'))),
-    el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.bucketId, b.name], none: 'No bucket has such a name.' }) : el('p', { class: 'dim' }, k.expired ? 'None while the key is disabled or expired.' : 'No bucket yet. Grant access in the settings of a bucket.')));
+    el('section', { class: 'card' }, el('h2', {}, 'Access'), usable(k).length ? browse('buckets of ' + id, usable(k), { columns, first: 0, found: (b) => [b.bucketId, b.name], none: 'No matching bucket.' }) : el('p', { class: 'dim' }, k.expired ? 'None while the key is disabled or expired.' : 'No bucket yet. Grant access in the settings of a bucket.')));
 }

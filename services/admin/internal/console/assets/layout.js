@@ -6,7 +6,7 @@ import { safer, witnessDuty } from './safety.js';
 
 const services = { blocks: 'Files', meta: 'Metadata' };
 // safe says what so many copies are good for.
-const safe = ({ copies, mayBeLost: lost, mayBeAway: away }) => `${copies === 1 ? 'One copy' : copies + ' copies'} of everything: ${lost.nodes ? `nothing is lost with any ${plural(lost.nodes, 'disk')}` : 'a dead disk loses data'}, and ${away.nodes ? `all goes on while any ${plural(away.nodes, 'node')} is away` : 'the data of a node that is down cannot be used'}.`;
+const safe = ({ copies, mayBeLost: lost, mayBeAway: away }) => `${copies === 1 ? 'One copy' : copies + ' copies'} of everything: ${lost.nodes ? `data survives the loss of any ${plural(lost.nodes, 'disk')}` : 'a dead disk loses data'}, and ${away.nodes ? `requests are served with any ${plural(away.nodes, 'node')} offline` : 'the data of a node that is down cannot be used'}.`;
 
 const called = (id, n) => n?.hostname || id.slice(0, 16);
 
@@ -15,7 +15,7 @@ const assigned = (r) => `Assigned capacity: ${bytes(r.capacity)}${r.usableCapaci
 
 // freeSpace is the figure that the overview shows as Free.
 const freeSpace = (s) => s.dataAvail !== null && s.dataAvail !== undefined && [el('strong', {}, bytes(s.dataAvail)),
-  ` can be used for new objects, copies counted${s.incompleteAvailInfo ? ', not considering nodes that are down' : ''}.`];
+  ` can be used for new objects, after replication${s.incompleteAvailInfo ? ', not considering nodes that are down' : ''}.`];
 
 export default async function layout(place) {
   const top = el('div', {});
@@ -60,7 +60,7 @@ export default async function layout(place) {
         arrives.filter((c) => c.zone === zone).map((c) => el('div', { class: 'node staged' }, el('strong', {}, called(c.id, nodes.get(c.id))), ' ', el('span', { class: 'tag' }, 'staged'), el('div', { class: 'dim small' }, c.witness ? 'joins as the witness' : 'joins with ' + bytes(c.capacity)))));
         return e;
       })),
-      idle.length > 0 && el('section', { class: 'card' }, el('h2', {}, 'Waiting for a role'), el('p', { class: 'dim' }, 'These nodes run, and hold nothing yet.'), table([['Node', 'name'], ['Zone'], ['Disk', 'number'], ['']], idle.map((n) => [`${services[n.service]} on ${called(n.id, n)}`, n.zone || '–',
+      idle.length > 0 && el('section', { class: 'card' }, el('h2', {}, 'Waiting for a role'), el('p', { class: 'dim' }, 'These nodes are running, but store no data yet.'), table([['Node', 'name'], ['Zone'], ['Disk', 'number'], ['']], idle.map((n) => [`${services[n.service]} on ${called(n.id, n)}`, n.zone || '–',
         bytes(diskSize(n)), mayStage && !staged.has(n.id) && el('button', { 'aria-label': 'Add ' + called(n.id, n), onclick: () => edit({ id: n.id, zone: n.zone, capacity: diskSize(n) }, n, names, stage) }, 'Add')]))));
   };
   const options = async () => {
@@ -68,8 +68,8 @@ export default async function layout(place) {
     const least = l.parameters?.zoneRedundancy?.atLeast || '';
     const now = l.parameters?.consistency || 'consistent';
     const copies = l.parameters?.copies || 1;
-    await form('Layout options', [['copies', 'Copies of everything', { type: 'number', min: 1, max: 7, required: true, value: copies }, 'This is staged. Clients go on while there come to be more or fewer.'], ['zones', 'Zones that the copies span at least', { type: 'number', min: 1, max: 7, value: least }, 'Empty: as many as possible. This is staged.'],
-      ['consistency', 'Consistency', [['consistent', 'Consistent (usual)'], ['degraded', 'Degraded: reads may be old while nodes are down', now === 'degraded'], ['dangerous', 'Dangerous: writes may be lost when a node is', now === 'dangerous']], 'This holds at once.']], 'Next', async (v) => {
+    await form('Layout options', [['copies', 'Replication factor', { type: 'number', min: 1, max: 7, required: true, value: copies }, 'This change is staged. The cluster keeps serving while replicas are added or removed.'], ['zones', 'Minimum number of zones that replicas span', { type: 'number', min: 1, max: 7, value: least }, 'Empty: as many as possible. This is staged.'],
+      ['consistency', 'Consistency', [['consistent', 'Consistent (default)'], ['degraded', 'Degraded: reads may be stale while nodes are down', now === 'degraded'], ['dangerous', 'Dangerous: losing one node may lose writes', now === 'dangerous']], 'This takes effect immediately.']], 'Next', async (v) => {
       const parameters = {};
       if (Number(v.copies) !== copies) parameters.copies = Number(v.copies);
       if (v.zones !== String(least)) parameters.zoneRedundancy = v.zones ? { atLeast: Number(v.zones) } : 'maximum';
@@ -100,7 +100,7 @@ export default async function layout(place) {
 
 async function edit(r, n, zones, stage) {
   const known = r.service !== undefined;
-  await form(`${services[n?.service || r.service]} on ${called(r.id, n)}`, [['zone', 'Zone', { value: r.zone || '', required: true, spellcheck: 'false' }, 'Nodes that fail together are a zone: a room, a house. ' + (zones.length ? `Zones so far: ${zones.join(', ')}.` : '')],
+  await form(`${services[n?.service || r.service]} on ${called(r.id, n)}`, [['zone', 'Zone', { value: r.zone || '', required: true, spellcheck: 'false' }, 'A zone is a group of nodes that can fail together, such as a rack or a site. ' + (zones.length ? `Zones so far: ${zones.join(', ')}.` : '')],
     ['capacity', 'Capacity', { ...sized(r.capacity), required: true, placeholder: '4TB' }], known && ['remove', 'Remove the node from the cluster', { type: 'checkbox' }, 'The data moves to other nodes first. Leave the node running until the layout change is done.']], 'Stage',
   (v) => stage(v.remove ? { id: r.id, remove: true } : { id: r.id, zone: v.zone.trim(), capacity: v.capacity, tags: r.tags || [] }));
 }
@@ -109,10 +109,10 @@ async function edit(r, n, zones, stage) {
 export function effects(p) {
   const o = p.outlook;
   const files = (p.services || []).find((s) => s.service === 'blocks');
-  return [files && (files.usableCapacityAfter === files.usableCapacityBefore ? `The assigned capacity stays at ${bytes(files.usableCapacityAfter)}, copies counted.` : `The assigned capacity changes from ${bytes(files.usableCapacityBefore)} to ${bytes(files.usableCapacityAfter)}, copies counted.`),
+  return [files && (files.usableCapacityAfter === files.usableCapacityBefore ? `The assigned capacity stays at ${bytes(files.usableCapacityAfter)}, after replication.` : `The assigned capacity changes from ${bytes(files.usableCapacityBefore)} to ${bytes(files.usableCapacityAfter)}, after replication.`),
     (o.before.copies !== o.after.copies || o.before.witness !== o.after.witness) && o.before.copies > 0 && safe(o.after), o.after.witness && !o.before.witness && witnessDuty,
-    o.copiedBytes > 0 ? `${bytes(o.copiedBytes)} move while everything goes on. At ${o.mbit} Mbit/s that takes ${span(o.seconds)}.` : 'Nothing has to move.',
-    files && `Each file lies in at least ${plural(files.leastZonesOfAPartition, 'zone')}.`].filter(Boolean);
+    o.copiedBytes > 0 ? `${bytes(o.copiedBytes)} will be copied in the background. At ${o.mbit} Mbit/s that takes ${span(o.seconds)}.` : 'Nothing has to move.',
+    files && `Each file is stored in at least ${plural(files.leastZonesOfAPartition, 'zone')}.`].filter(Boolean);
 }
 
 async function preview(l, nodes, draw) {
@@ -126,7 +126,7 @@ async function preview(l, nodes, draw) {
     draw();
   };
   return el('section', { class: 'card', 'data-version': l.version }, el('h2', {}, 'Staged, not applied yet'), el('ul', {}, says.map((t) => el('li', {}, t))),
-    p.moves?.length > 0 && el('details', {}, el('summary', { class: 'small' }, 'Data that moves'), table([['From', 'name'], ['To', 'name'], ['Partitions', 'number'], ['About', 'number']], p.moves.slice(0, 50).map((m) => [called(m.from, nodes.get(m.from)) + ' ' + m.from.slice(0, 4), called(m.to, nodes.get(m.to)) + ' ' + m.to.slice(0, 4), count(m.partitions), bytes(m.bytesAtMost)]))),
+    p.moves?.length > 0 && el('details', {}, el('summary', { class: 'small' }, 'Data that moves'), table([['From', 'name'], ['To', 'name'], ['Partitions', 'number'], ['Estimated size', 'number']], p.moves.slice(0, 50).map((m) => [called(m.from, nodes.get(m.from)) + ' ' + m.from.slice(0, 4), called(m.to, nodes.get(m.to)) + ' ' + m.to.slice(0, 4), count(m.partitions), bytes(m.bytesAtMost)]))),
     el('div', { class: 'row' }, may('ApplyClusterLayout') && el('button', { class: 'first', onclick: apply }, 'Apply'), may('RevertClusterLayout') && el('button', { onclick: revert }, 'Revert')));
 }
 
@@ -137,8 +137,8 @@ function underWay(c, nodes, draw) {
   el('progress', { max: Math.max(s.partitionsTotal, 1), value: s.partitionsDone, 'aria-label': services[s.service] }))),
   waiting.length > 0 && el('p', { class: 'warn' }, `The layout change waits for ${waiting.map((id) => called(id, nodes.get(id))).join(', ')}, which ${waiting.length > 1 ? 'are' : 'is'} down.`),
   el('div', { class: 'row' }, may('AbortClusterLayoutChange') && el('button', { onclick: async () => {
-    if (await confirm('Abort the layout change?', ['New copies are dropped, and the layout is as before.'], 'Abort', true)) { await attempt(() => post('AbortClusterLayoutChange', {}), 'Layout change aborted.'); draw(); }
+    if (await confirm('Abort the layout change?', ['New replicas are discarded, and the previous layout is restored.'], 'Abort', true)) { await attempt(() => post('AbortClusterLayoutChange', {}), 'Layout change aborted.'); draw(); }
   } }, 'Abort'), waiting.length > 0 && may('ClusterLayoutSkipDeadNodes') && el('button', { class: 'danger', onclick: async () => {
-    if (await confirm('Skip nodes that are down?', ['Only for nodes that never come back: data that no other node holds is lost.'], 'Skip nodes', true)) { await attempt(() => post('ClusterLayoutSkipDeadNodes', { version: c.version, allowMissingData: false }), 'The layout change goes on without the nodes that are down.'); draw(); }
+    if (await confirm('Skip nodes that are down?', ['Only for nodes that never come back: data that no other node holds is lost.'], 'Skip nodes', true)) { await attempt(() => post('ClusterLayoutSkipDeadNodes', { version: c.version, allowMissingData: false }), 'The layout change continues without the nodes that are down.'); draw(); }
   } }, 'Skip nodes that are down')));
 }

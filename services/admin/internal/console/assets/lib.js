@@ -193,7 +193,7 @@ export const confirm = (title, lines, action, danger) => dialog(title, (close) =
 ]);
 
 // change is a change with the words for what was and what will be.
-export const change = (title, now, then, more) => confirm(title, [['Now: ', now], ['Then: ', then], more], 'Save');
+export const change = (title, now, then, more) => confirm(title, [['Before: ', now], ['After: ', then], more], 'Save');
 
 const longest = 60; // choices that fit a menu; of more, people type the beginning
 
@@ -274,7 +274,7 @@ async function copied(text) {
   t.select();
   const ok = document.execCommand('copy');
   t.remove();
-  if (!ok) throw new Error('The browser does not let this page copy: mark the text and copy it yourself.');
+  if (!ok) throw new Error('The browser does not let this page copy: select the text and copy it yourself.');
   return undefined;
 }
 

@@ -78,7 +78,7 @@ async function stageRemoval(m) {
 // applyStaged shows what the staged changes do and applies them. It returns false if the operator declines.
 async function applyStaged(staged, title, action) {
   const preview = await post('PreviewClusterLayoutChanges', {});
-  if (preview.error) throw new Error(`${preview.error}. If too few machines would be left, invite another one first, or lower the number of copies under Layout, Options.`);
+  if (preview.error) throw new Error(`${preview.error}. If too few machines would be left, invite another one first, or lower the replication factor under Layout, Options.`);
   if (!await confirm(title, [...effects(preview), staged.others && 'The other changes that are staged on the Layout page are applied too.'], action, true)) return false;
   await post('ApplyClusterLayout', { version: preview.newLayout.version });
   return true;
@@ -101,7 +101,7 @@ async function decommission(m) {
 
 function reportRemoval(m, { unheard }, text) {
   note(`${label(m)} ${text}`);
-  if (unheard.length > 0) note(`Not reached: ${unheard.join(', ')}. They lock it out when they reconnect.`, true);
+  if (unheard.length > 0) note(`Unreachable: ${unheard.join(', ')}. They lock it out when they reconnect.`, true);
 }
 
 // lockOut revokes a lost machine, then offers to restore the replication factor. Giving up the only

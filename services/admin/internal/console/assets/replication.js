@@ -6,7 +6,7 @@ const refreshMs = 3000;
 const tones = { blocked: 'tag bad', incomplete: 'tag warn', ahead: 'tag warn', off: 'tag warn' };
 const keeps = {
   replicas: 'keeps every version, under the same id', history: 'keeps versions, under ids of its own',
-  latest: 'keeps no versions: what is overwritten here is overwritten there',
+  latest: 'has no versioning: overwriting an object here also overwrites its copy',
 };
 
 const behind = (s) => !s.waiting ? '–' : `${s.estimated ? 'about ' : ''}${plural(s.waiting, 'change')}, ${bytes(s.behindBytes)}, ${s.behindSeconds < 60 ? 'less than a minute' : span(s.behindSeconds)}`;
@@ -17,7 +17,7 @@ function details(s) {
   return el('div', {},
     s.mode && el('p', { class: 'dim small' }, named(s.target.name), ` ${keeps[s.mode]}.`, s.mutual && ' The target replicates back.', s.target.opened && ' Encrypted objects are decrypted for the target.'),
     ...(s.limitations ?? []).map((text) => el('p', { class: 'warn' }, named(s.target.name), `: ${text}.`)),
-    s.problem && el('p', { class: 'warn' }, 'Nothing gets through to ', named(s.target.name), ` (first seen ${ago(s.problemSince)}): ${s.problem}`),
+    s.problem && el('p', { class: 'warn' }, 'Cannot replicate to ', named(s.target.name), ` (first seen ${ago(s.problemSince)}): ${s.problem}`),
     c && s.state !== 'off' && el('p', {}, `${s.compared ? 'Comparing' : 'First copy'}: ${plural(c.versions, 'version')} done, at most ${bytes(s.uncomparedBytes)} to go.`),
     s.ahead > 0 && el('p', { class: 'warn' }, named(s.target.name), ' has newer data than this bucket. Fetch copies it back.'),
     s.refused > 0 && el('p', { class: 'warn' }, `${plural(s.refused, 'change')} cannot be copied to `, named(s.target.name), '.'),
@@ -40,7 +40,7 @@ async function add(bucketId) {
 }
 
 async function remove(bucketId, t) {
-  if (await confirm('End the replication?', [['Changes are no longer copied to ', named(t.url), '.'], 'The copies there stay.'], 'End', true)) {
+  if (await confirm('End the replication?', [['Changes are no longer copied to ', named(t.url), '.'], 'Existing copies are kept.'], 'End', true)) {
     await attempt(() => post('RemoveReplicationTarget', { name: t.name }, { bucketId }), ['Replication to ', named(t.name), ' ended.']);
   }
 }

@@ -25,7 +25,7 @@ export default async function usage(place) {
       section('By ' + step, step === 'day' ? 'Day (UTC)' : 'Hour (UTC)', times.rows.reverse(), (r) => r.start.slice(0, step === 'day' ? 10 : 16).replace('T', ' ')));
   };
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Usage'), el('label', { class: 'end' }, el('span', { class: 'hide' }, 'Time'), span)),
-    el('p', { class: 'dim' }, 'Writes show within a minute, a few reads later. hangar usage has all rows.'), report);
+    el('p', { class: 'dim' }, 'Writes appear within a minute; small numbers of reads may take longer. hangar usage lists all rows.'), report);
   await draw();
 }
 
@@ -34,5 +34,5 @@ function section(title, head, rows, name) {
   const stores = rows.some((r) => r.storedBytes !== undefined);
   return el('section', { class: 'card' }, el('h2', {}, title),
     table([[head, 'name'], ['Requests', 'number'], ['Share', 'optional'], ['Failed', 'number optional'], ['In', 'number'], ['Out', 'number'], ...(stores ? [['Stored', 'number']] : [])],
-      rows.map((r) => [name(r), count(r.requests), bar('', r.requests / top), count(r.failed), bytes(r.bytesIn), bytes(r.bytesOut), ...(stores ? [bytes(r.storedBytes)] : [])]), 'No usage in this time.'));
+      rows.map((r) => [name(r), count(r.requests), bar('', r.requests / top), count(r.failed), bytes(r.bytesIn), bytes(r.bytesOut), ...(stores ? [bytes(r.storedBytes)] : [])]), 'No usage in this period.'));
 }

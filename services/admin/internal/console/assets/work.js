@@ -3,9 +3,9 @@ import { el, fill, redraw, get, post, bytes, count, ago, form, confirm, dialog, 
 import { may } from './app.js';
 import { icon } from './chart.js';
 
-const repairs = [['scrub', 'Read all blocks, and replace damaged ones'], ['tables', 'Compare metadata with the other copies'], ['blocks', 'Look for blocks that are missing or too many'], ['counters', 'Count the objects of all buckets again'],
-  ['rebalance', 'Spread blocks over the disks of each node'], ['lifecycle', 'Apply lifecycle rules now'], ['versions', 'Drop versions whose object is gone'], ['multipartUploads', 'Drop parts whose upload is gone'],
-  ['blockRefs', 'Drop references to blocks whose version is gone'], ['blockRc', 'Count the references of all blocks again'], ['aliases', 'Repair aliases of buckets'], ['clearResyncQueue', 'Clear the resync queue; the next comparison fills the queue again']];
+const repairs = [['scrub', 'Scrub: verify all blocks, and repair corrupt ones'], ['tables', 'Compare metadata with the other replicas'], ['blocks', 'Find missing and surplus blocks'], ['counters', 'Recount the objects of all buckets'],
+  ['rebalance', 'Rebalance blocks over the disks of each node'], ['lifecycle', 'Apply lifecycle rules now'], ['versions', 'Drop versions whose object is gone'], ['multipartUploads', 'Drop parts whose upload is gone'],
+  ['blockRefs', 'Drop references to blocks whose version is gone'], ['blockRc', 'Recount the references of all blocks'], ['aliases', 'Repair aliases of buckets'], ['clearResyncQueue', 'Clear the resync queue; the next comparison fills the queue again']];
 
 const state = (w) => typeof w.state === 'string' ? w.state : 'resting';
 const busy = (w) => w.state !== 'idle' && w.state !== 'done' || w.consecutiveErrors > 0 || w.queueLength > 0;
@@ -21,7 +21,7 @@ export default async function work(place) {
     const got = await post('ListWorkers', {}, { node: '*' });
     const list = Object.entries(got.success).flatMap(([node, l]) => l.map((w) => ({ ...w, node })));
     const some = all.checked ? list : list.filter(busy);
-    redraw(workers, some.length === 0 ? el('div', { class: 'empty' }, icon('good'), el('p', {}, 'Nothing is waiting. Nodes compare their copies and check blocks by themselves.'))
+    redraw(workers, some.length === 0 ? el('div', { class: 'empty' }, icon('good'), el('p', {}, 'No work is queued. Nodes compare their replicas and verify blocks automatically.'))
       : table([['Worker', 'name'], ['Node', 'optional'], ['State'], ['Queue', 'number'], ['Progress', 'optional']], some.slice(0, 300).map((w) => [w.name, called(w.node),
         w.consecutiveErrors > 0 ? el('span', { class: 'bad' }, 'fails: ' + (w.lastError?.message || '')) : state(w), w.queueLength ? count(w.queueLength) : '', w.progress || (w.nextRun ? 'next ' + ago(w.nextRun) : '')])),
     Object.entries(got.error).map(([id, e]) => el('p', { class: 'warn' }, called(id) + ': ' + e)));
@@ -31,7 +31,7 @@ export default async function work(place) {
     const got = await get('ListBlockErrors', { node: '*' });
     const damaged = Object.entries(got.success).flatMap(([node, l]) => l.map((b) => ({ ...b, node })));
     redraw(errors, el('section', { class: 'card' }, el('div', { class: 'row' }, el('h2', {}, 'Damaged and missing blocks'), damaged.length > 0 && may('RetryBlockResync') && el('button', { class: 'end', onclick: async () => { await attempt(() => post('RetryBlockResync', { all: true }, { node: '*' }), 'Retrying all damaged and missing blocks.'); look(); } }, 'Retry now')),
-      damaged.length > 0 && el('p', {}, 'Blocks that could not be copied to their nodes. Most are repaired by themselves once a node with a good copy is back.'),
+      damaged.length > 0 && el('p', {}, 'Blocks that could not be copied to their nodes. Most are repaired automatically once a node with a good copy is back.'),
       table([['Block', 'name'], ['Node', 'optional'], ['Attempts', 'number'], ['Error', 'name'], ['']], damaged.slice(0, 200).map((b) => [b.blockHash.slice(0, 16), called(b.node), count(b.errorCount), b.message || '',
         may('GetBlockInfo') && el('button', { class: 'plain', 'aria-label': 'Details of block ' + b.blockHash.slice(0, 16), onclick: () => whose(b, look) }, 'Details')]), 'There are none.')));
   };
@@ -45,7 +45,7 @@ export default async function work(place) {
     }))));
   const repair = async () => {
     await form('Start a repair', [['type', 'Repair', repairs]], 'Next', async (v) => {
-      if (!await confirm('Start the repair?', [repairs.find(([t]) => t === v.type)[1] + '.', 'The repair runs in the background on all nodes, and leaves room for requests.', 'A repair can be repeated at any time.'], 'Start')) return false;
+      if (!await confirm('Start the repair?', [repairs.find(([t]) => t === v.type)[1] + '.', 'The repair runs in the background on all nodes, at a lower priority than requests.', 'A repair can be repeated at any time.'], 'Start')) return false;
       await post('LaunchRepairOperation', { repairType: v.type === 'scrub' ? { scrub: 'start' } : v.type }, { node: '*' });
       note('Repair started.');
       draw();
@@ -93,7 +93,7 @@ async function whose(b, again) {
     el('p', {}, info.present ? `The node has the block: ${bytes(info.storedBytes)}.` : 'The node does not have the block.'),
     table([['Objects that need the block', 'name']], info.versions.map((v) => [v.backlink?.object?.key || v.backlink?.upload?.key || v.versionId]), 'No object needs the block.'),
     el('div', { class: 'row' }, may('PurgeBlocks') && el('button', { class: 'danger', onclick: async () => {
-      if (!await confirm('Purge the block?', ['Every object that needs the block is deleted. There is no way back.', 'Purge only if no node has a copy, and no disk with a copy comes back.'], 'Delete the objects', true)) return;
+      if (!await confirm('Purge the block?', ['Every object that needs the block is deleted. This cannot be undone.', 'Purge only if no node has a copy, and no disk with a copy comes back.'], 'Delete the objects', true)) return;
       if (await attempt(() => post('PurgeBlocks', [b.blockHash], { node: '*' }), 'Objects that needed the block are deleted.')) { close(); again(); }
     } }, 'Purge'), el('button', { class: 'end', onclick: () => close() }, 'Close'))]);
 }
@@ -104,7 +104,7 @@ async function tune() {
   const values = new Map();
   for (const of of Object.values(got.success)) for (const [name, value] of Object.entries(of)) values.set(name, [...new Set([...(values.get(name) || []), value])]);
   const names = [...values.keys()].filter((n) => !/(last-completed|next-run)$/.test(n)).sort(); // those tell, they are not for people to set
-  await dialog('Settings of background work', (close) => [el('p', { class: 'dim' }, 'With a tranquility of 2, a task rests twice as long as it works: a higher value leaves more to requests. Settings hold on all nodes, and outlive a restart.'),
+  await dialog('Settings of background work', (close) => [el('p', { class: 'dim' }, 'With a tranquility of 2, a task sleeps twice as long as it works: a higher value leaves more capacity for requests. Settings apply to all nodes, and survive restarts.'),
     table([['Setting', 'name'], ['Value'], ['']], names.map((name) => [name, values.get(name).join(', '), may('SetWorkerVariable') && el('button', { class: 'plain', 'aria-label': 'Change ' + name, onclick: async () => {
       const v = await form(name, [['value', 'Value', { required: true, value: values.get(name)[0] }]], 'Save', async ({ value }) => { await post('SetWorkerVariable', { variable: name, value }, { node: '*' }); });
       if (v) { note([named(name), ` is ${v.value}.`]); close(); attempt(tune); }

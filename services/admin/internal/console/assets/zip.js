@@ -20,7 +20,7 @@ export async function pack(selected, bucket) {
   const objects = selected.filter((o) => o.name || o.size > 0); // without the marker of the folder itself
   const names = archiveNames(objects.map((o) => o.name));
   const size = objects.reduce((n, o) => n + o.size, 0);
-  if (size > most) throw new Error(`An archive made here has up to ${bytes(most)}; these have ${bytes(size)}. For more, use aws s3 cp --recursive.`);
+  if (size > most) throw new Error(`ZIP downloads are limited to ${bytes(most)}; the selected files have ${bytes(size)}. For more, use aws s3 cp --recursive.`);
   const parts = [];
   const directory = [];
   let offset = 0;

@@ -67,7 +67,7 @@ func (a *address) text(name string) string { return cmp.Or(a.values(name)...) }
 func (a *address) choice(name string, values ...string) string {
 	v := cmp.Or(a.text(name), values[0])
 	if !slices.Contains(values, v) {
-		a.wrong = cmp.Or(a.wrong, fmt.Errorf("the option %s is one of: %s", name, strings.TrimPrefix(strings.Join(values, ", "), ", ")))
+		a.wrong = cmp.Or(a.wrong, fmt.Errorf("the option %s must be one of: %s", name, strings.TrimPrefix(strings.Join(values, ", "), ", ")))
 	}
 	return v
 }
@@ -76,7 +76,7 @@ func (a *address) choice(name string, values ...string) string {
 func (a *address) number(name string, least, most int) int {
 	n, err := strconv.Atoi(cmp.Or(a.text(name), strconv.Itoa(least)))
 	if err != nil || n < least || n > most {
-		a.wrong = cmp.Or(a.wrong, fmt.Errorf("the option %s is a number from %d to %d", name, least, most))
+		a.wrong = cmp.Or(a.wrong, fmt.Errorf("the option %s must be a number from %d to %d", name, least, most))
 	}
 	return n
 }

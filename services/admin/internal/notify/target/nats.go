@@ -218,14 +218,14 @@ func (b *natsTarget) sendAcknowledged(ctx context.Context, conn *nats.Conn, mess
 		return nil
 	}
 	if _, refused := errors.AsType[*jetstream.APIError](err); refused {
-		return fmt.Errorf("the stream did not take it: %w", err)
+		return fmt.Errorf("the stream did not accept the event: %w", err)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.nextLookup = (time.Time{}); !b.requireAck && time.Now().Before(b.listAgain) { // the stream may have been deleted
 		return fmt.Errorf("the stream does not answer; if it was removed on purpose, restart Hangar's admin service: %w", err)
 	}
-	return fmt.Errorf("no stream took it: %w", err)
+	return fmt.Errorf("no stream accepted the event: %w", err)
 }
 
 // sendProbing sends a message when it is unknown whether a stream stores the subject, and sets the
@@ -239,7 +239,7 @@ func (b *natsTarget) sendProbing(ctx context.Context, conn *nats.Conn, message [
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.delivery = acknowledged; refused {
-			return fmt.Errorf("the stream did not take it: %w", err)
+			return fmt.Errorf("the stream did not accept the event: %w", err)
 		}
 		return nil
 	}

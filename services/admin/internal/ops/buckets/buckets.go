@@ -183,7 +183,7 @@ func (o *Ops) RemoveAlias(ctx context.Context, id object.BucketID, keyID, name s
 	}
 	if global, local := v.GlobalAliases(id), v.LocalAliases(id); len(global)+len(local) == 1 &&
 		(keyID == "" && slices.Contains(global, name) || keyID != "" && slices.Contains(local, control.LocalAlias{KeyID: keyID, Name: name})) {
-		return ops.Receipt{}, fault.New(fault.Invalid, "%q is the last name of the bucket: give it another one first, or delete the bucket", name)
+		return ops.Receipt{}, fault.New(fault.Invalid, "%q is the last alias of the bucket: add another one first, or delete the bucket", name)
 	}
 	if keyID == "" {
 		rev, err := o.Store.RemoveAlias(ctx, id, name)
@@ -232,7 +232,7 @@ func (o *Ops) DeleteBucket(ctx context.Context, id object.BucketID) (ops.Receipt
 	// The bucket is gone for everybody. What remains is tidying, which Sweep
 	// does if it fails here.
 	if _, err := o.Store.Clear(ctx, o.View(), id); err != nil {
-		o.Log.WarnContext(ctx, "clearing up a deleted bucket", "bucket", id, "error", err)
+		o.Log.WarnContext(ctx, "cleaning up a deleted bucket", "bucket", id, "error", err)
 	}
 	return receipt, nil
 }
@@ -247,7 +247,7 @@ func (o *Ops) abortUploads(ctx context.Context, id object.BucketID) {
 	}
 }
 
-const notConfirmed = "not every process confirmed that the bucket takes no more writes; nothing was deleted"
+const notConfirmed = "not every process confirmed that the bucket no longer accepts writes; nothing was deleted"
 
 func (o *Ops) shutOutAndLook(ctx context.Context, id object.BucketID, mark catalog.Revision) error {
 	wait, cancel := context.WithTimeout(ctx, shutOutTimeout)
@@ -261,11 +261,11 @@ func (o *Ops) shutOutAndLook(ctx context.Context, id object.BucketID, mark catal
 // look refuses a bucket that holds something.
 func (o *Ops) look(ctx context.Context, id object.BucketID) error {
 	if o.Rows == nil {
-		return fault.New(fault.Unavailable, "the bucket cannot be looked into: no metadata service")
+		return fault.New(fault.Unavailable, "cannot check whether the bucket is empty: no metadata service")
 	}
 	page, err := o.Rows.Scan(ctx, metaapi.Range{Table: metaapi.Objects, Bucket: id, Limit: 1})
 	if err != nil {
-		return fault.Wrap(fault.Unavailable, err, "the bucket cannot be looked into")
+		return fault.Wrap(fault.Unavailable, err, "cannot check whether the bucket is empty")
 	}
 	if len(page.Entries) > 0 {
 		// A listing shows those, and not what is left when they are deleted.
@@ -282,7 +282,7 @@ func (o *Ops) look(ctx context.Context, id object.BucketID) error {
 func (o *Ops) lookForItems(ctx context.Context, id object.BucketID) error {
 	items, err := o.Rows.Counters(ctx, metaapi.Items, id)
 	if err != nil {
-		return fault.Wrap(fault.Unavailable, err, "the bucket cannot be looked into")
+		return fault.Wrap(fault.Unavailable, err, "cannot check whether the bucket is empty")
 	}
 	if items.Count > 0 {
 		return fault.New(fault.NotEmpty, "the bucket is not empty: it has K2V items")
@@ -386,7 +386,7 @@ func (o *Ops) guard(ctx context.Context, id object.BucketID, change func(*catalo
 	}
 	r, err := o.Done(ctx, rev, err)
 	if err == nil && !r.Everywhere {
-		err = fault.New(fault.Unavailable, "not every process confirmed that it is ready for versions; the bucket has none yet: try again")
+		err = fault.New(fault.Unavailable, "versioning is not enabled yet, because some processes have not confirmed the change: try again")
 	}
 	return err
 }

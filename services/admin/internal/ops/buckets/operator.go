@@ -87,7 +87,7 @@ func (o Operator) SetVariable(ctx context.Context, name, value string) error {
 
 // Snapshot implements nodeapi.Operator.
 func (Operator) Snapshot(context.Context) error {
-	return fault.New(fault.NotImplemented, "an admin node keeps no metadata")
+	return fault.New(fault.NotImplemented, "an admin node stores no metadata")
 }
 
 // Repair implements nodeapi.Operator.
@@ -164,14 +164,14 @@ func (o *Ops) lookAtAliases(ctx context.Context) (changed int, done bool, err er
 // ends.
 func (o *Ops) Run(ctx context.Context) error {
 	for _, name := range o.View().NamedLikeIDs() {
-		o.Log.WarnContext(ctx, "a bucket is named like the id of a bucket, or like the beginning of one: give it another name, and take this one away", "name", name)
+		o.Log.WarnContext(ctx, "a bucket alias matches a bucket id or its prefix: add another alias, and remove this one", "name", name)
 	}
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
 	for {
 		err := o.Sweep(ctx)
 		if err != nil && ctx.Err() == nil {
-			o.Log.WarnContext(ctx, "clearing up after deletions", "error", err)
+			o.Log.WarnContext(ctx, "cleaning up after deletions", "error", err)
 		}
 		o.sweeps.Note(o.Now(), err)
 		o.tidyAliases(ctx)

@@ -19,7 +19,7 @@ import (
 // Rewind rewinds one page of a bucket. Errors: NotFound, Invalid, NotImplemented, Unavailable.
 func (o *Ops) Rewind(ctx context.Context, id object.BucketID, in adminv2.Rewind) (none adminv2.PointInTimePage, _ error) {
 	if in.To.IsZero() || in.After != "" && in.Started.IsZero() {
-		return none, fault.New(fault.Invalid, "give the field to, and from the second page on the field started")
+		return none, fault.New(fault.Invalid, "specify the field to, and from the second page on the field started")
 	}
 	r := pointintime.Request{Bucket: id, At: in.To, Started: cmp.Or(in.Started, o.Now().UTC()), Prefix: in.Prefix, After: in.After, DryRun: in.DryRun}
 	b, err := o.pointInTimeSource(ctx, r)

@@ -157,7 +157,7 @@ func (s S3Buckets) awaitPropagation(ctx context.Context, rev catalog.Revision) e
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fault.Wrap(fault.Indeterminate, err, "the setting is saved, but may not be in force everywhere yet")
+			return fault.Wrap(fault.Indeterminate, err, "the setting is saved, but may not have taken effect everywhere yet")
 		}
 	}
 }

@@ -32,7 +32,7 @@ type KeyChange struct {
 
 func (c KeyChange) apply(k *catalog.Key, now time.Time) error {
 	if c.NeverExpires && c.Expiration != nil {
-		return fault.New(fault.Invalid, "a key either expires or never expires")
+		return fault.New(fault.Invalid, "expiration and neverExpires are mutually exclusive")
 	}
 	if c.Name != nil {
 		k.Name = *c.Name

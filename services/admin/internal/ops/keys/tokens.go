@@ -12,7 +12,7 @@ import (
 
 func changeToken(c adminv2.TokenChange, t *catalog.Token) error {
 	if c.NeverExpires && c.Expiration != nil {
-		return fault.New(fault.Invalid, "a token either expires or never expires")
+		return fault.New(fault.Invalid, "expiration and neverExpires are mutually exclusive")
 	}
 	if c.Name != nil {
 		t.Name = *c.Name
@@ -37,10 +37,10 @@ func mayGrant(caller, t *catalog.Token) error {
 	}
 	beyond := func(operation string) bool { return !caller.Allows(operation) }
 	if slices.ContainsFunc(t.Scope, beyond) {
-		return fault.New(fault.Denied, "a token cannot give away operations that are not in its own scope")
+		return fault.New(fault.Denied, "a token cannot grant operations that are not in its own scope")
 	}
 	if caller.Expiration != nil && (t.Expiration == nil || t.Expiration.After(*caller.Expiration)) {
-		return fault.New(fault.Denied, "a token that expires cannot make one outlive it")
+		return fault.New(fault.Denied, "a token cannot make a token valid beyond its own expiry")
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (o *Ops) CheckTargets(ctx context.Context, settings []setting.Change) error
 		for _, n := range all {
 			if t, _, err := setting.ParseTarget(n.ARN); err == nil && !slices.Contains(known, t.String()) {
 				return fault.Wrap(fault.Invalid, setting.ErrArgument,
-					"A specified destination ARN does not exist or is not well-formed. Verify the destination ARN: the operator of this store makes targets known (HANGAR_EVENT_TARGETS)")
+					"A specified destination ARN does not exist or is not well-formed. Verify the destination ARN: the operator of this store configures the targets (HANGAR_EVENT_TARGETS)")
 			}
 		}
 	}
@@ -167,7 +167,7 @@ func (o *Ops) DropEvents(ctx context.Context, target, bucket, key string) (dropp
 		return 0, false, fault.New(fault.NotFound, "no events of %q go to %q: hangar events status lists buckets and targets", bucket, target)
 	}
 	if len(all) > 1 {
-		return 0, false, fault.New(fault.Invalid, "several routes fit: name the bucket by its id, and the target with its kind, such as %s", all[0].Target)
+		return 0, false, fault.New(fault.Invalid, "several routes match: name the bucket by its id, and the target with its kind, such as %s", all[0].Target)
 	}
 	r := all[0]
 	dropped, more, err = r.Drop(ctx, o.Rows, key)
@@ -180,7 +180,7 @@ func (o *Ops) DropEvents(ctx context.Context, target, bucket, key string) (dropp
 // TestEvent sends a test event to a target.
 func (o *Ops) TestEvent(ctx context.Context, target string) error {
 	if o.Notify == nil {
-		return fault.New(fault.NotFound, "this admin process knows no targets of events: set HANGAR_EVENT_TARGETS")
+		return fault.New(fault.NotFound, "this admin process has no event targets: set HANGAR_EVENT_TARGETS")
 	}
 	return o.Notify.Test(ctx, target, o.Now())
 }

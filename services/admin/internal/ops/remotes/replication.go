@@ -101,7 +101,7 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Remote, e
 	case err != nil:
 		return nil, err
 	case (in.KeyID == "") != (in.Secret == "") || in.Secret == "" && r.Secret == "":
-		return nil, fault.New(fault.Invalid, "give an access key of the other store, and its secret")
+		return nil, fault.New(fault.Invalid, "specify an access key of the other store, and its secret")
 	case len(in.KeyID) > catalog.MaxRemoteKey || len(in.Secret) > catalog.MaxRemoteKey || len(in.Authority) > catalog.MaxAuthority:
 		return nil, fault.New(fault.Invalid, "a key and its secret have at most %d bytes each, certificates %d KiB", catalog.MaxRemoteKey, catalog.MaxAuthority>>10)
 	case !catalog.ValidRemoteCredential(in.KeyID) || !catalog.ValidRemoteCredential(in.Secret):
@@ -130,7 +130,7 @@ func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Rem
 	}
 	u, err := url.Parse(in.URL)
 	if err != nil || !catalog.ValidRemoteURL(u) {
-		return nil, fault.New(fault.Invalid, "a target is written like https://s3.example.org/bucket, without a key in it")
+		return nil, fault.New(fault.Invalid, "a target must be a URL such as https://s3.example.org/bucket, without credentials")
 	}
 	r := catalog.Remote{Name: in.Name, Created: o.Now().UTC(), Endpoint: u.Scheme + "://" + strings.ToLower(u.Host), Bucket: strings.Trim(u.Path, "/")}
 	var ids []string
@@ -335,7 +335,7 @@ func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, name string
 			return ops.Receipt{}, err
 		}
 	default:
-		return ops.Receipt{}, fault.New(fault.Invalid, "resolve is %s, %s or absent", catalog.Fetch, catalog.Force)
+		return ops.Receipt{}, fault.New(fault.Invalid, "resolve must be %s, %s or absent", catalog.Fetch, catalog.Force)
 	}
 	_, rev, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		r, err := findRemote(b, name)

@@ -154,7 +154,7 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 	k := catalog.Key{ID: in.AccessKey, Secret: in.SecretKey, Name: cmp.Or(in.KeyName, "default"), AllowCreateBucket: true, Created: o.Now().UTC()}
 	switch {
 	case (in.AccessKey == "") != (in.SecretKey == ""):
-		return fault.New(fault.Invalid, "a default access key needs its secret key, and the other way round")
+		return fault.New(fault.Invalid, "the default access key and its secret key must be set together")
 	case in.AccessKey == "" && (in.LeaveKeys || v.HadKeys):
 		out.Key = v.Key(in.Kept)
 		return nil
@@ -183,9 +183,9 @@ func (o *Ops) bootKey(ctx context.Context, v *control.View, in BootstrapInput, o
 		return nil // the start goes on, and names the key that is missing
 	}
 	if out.Key.Secret != in.SecretKey && !out.Key.Renewed.IsZero() {
-		o.Log.WarnContext(ctx, "the configured secret of the default access key is not its newest: the key was renewed since", "key", in.AccessKey)
+		o.Log.WarnContext(ctx, "the configured secret of the default access key is outdated: the key has been rotated", "key", in.AccessKey)
 	} else if out.Key.Secret != in.SecretKey {
-		o.Log.WarnContext(ctx, "the default access key has the secret that is configured now, and its old one has ended", "key", in.AccessKey)
+		o.Log.WarnContext(ctx, "the default access key now has the configured secret, and its old secret is revoked", "key", in.AccessKey)
 		out.Key, _, err = o.Store.UpdateKey(ctx, in.AccessKey, func(k *catalog.Key) error {
 			k.Secret = in.SecretKey
 			return nil

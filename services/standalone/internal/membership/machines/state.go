@@ -135,10 +135,10 @@ func readState(dir string) (*state, error) {
 	}
 	var s state
 	if err := json.Unmarshal(b, &s); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
+		return nil, fmt.Errorf("%s is corrupt: %w", path, err)
 	}
 	if s.Version < stateVersion || s.Version > upgradedVersion {
-		return nil, fmt.Errorf("%s is of a newer version of Hangar", path)
+		return nil, fmt.Errorf("%s was written by a newer version of Hangar", path)
 	}
 	return &s, nil
 }

@@ -122,7 +122,7 @@ func TestErrorsNameTheirPosition(t *testing.T) {
 		{bucket + "maxBytes: 10 gigs", `f.yaml:3:15: buckets.photos.maxBytes: size "10 gigs"`},
 		{bucket + "maxBytes: 10", `f.yaml:3:15: buckets.photos.maxBytes: size "10"`},
 		{bucket + "maxObjects: 1.5", "f.yaml:3:17: buckets.photos.maxObjects: want a whole number"},
-		{bucket + "maxObjects: -1", "f.yaml:3:17: buckets.photos.maxObjects: a quota is not negative"},
+		{bucket + "maxObjects: -1", "f.yaml:3:17: buckets.photos.maxObjects: a quota must not be negative"},
 		{bucket + "aliases: other", "f.yaml:3:14: buckets.photos.aliases: want a list"},
 		{bucket + "aliases: [photos]", "f.yaml:3:15: buckets.photos.aliases.0: photos is already a name"},
 		{bucket + "permissions: {app: [read, admin]}", "f.yaml:3:31: buckets.photos.permissions.app.1: want one of read, write, owner"},

@@ -60,7 +60,7 @@ directory: NAME-nats and so on.`,
 				})
 			}
 			if c.Dir() == "" {
-				return fmt.Errorf("say where to keep them: hangar init secrets --data DIR")
+				return fmt.Errorf("specify a directory for the secrets: hangar init secrets --data DIR")
 			}
 			o.Dir = c.Dir()
 			return secrets.Make(o)
@@ -95,7 +95,7 @@ print how to connect. An existing layout is not changed.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, err := datadir.ReadAccess(c.Dir())
 			if err != nil {
-				return fmt.Errorf("hangar init secrets comes first: %w", err)
+				return fmt.Errorf("run hangar init secrets first: %w", err)
 			}
 			api, err := c.API()
 			if err != nil {
