@@ -46,6 +46,9 @@ type MirrorOptions struct {
 	// may then be their doing, so it does not roll back signed records. Nil means never. It must
 	// not block.
 	Shared func() bool
+	// Replicate, unless nil, copies PersistTo to other disks. Each change is then saved and replicated
+	// before the mirror shows it, and before a Store acknowledges it.
+	Replicate func() error
 }
 
 // Mirror follows the control state and shows it as a View. It never writes. Once it
@@ -57,6 +60,7 @@ type Mirror struct {
 	borrow     func(context.Context) (*Copy, error) // see MirrorOptions
 	exportFile *exportFile                          // of the goroutine of keepPersisted once Run is called; nil: no copy is kept
 	guest      atomic.Bool
+	replicate  func() error // see MirrorOptions
 
 	wanted atomic.Uint64 // the newest revision that somebody has heard of
 	poke   chan struct{} // says that wanted has changed
@@ -78,8 +82,9 @@ type Mirror struct {
 	known *state // what the copy held at the start, nil for nothing; never changed
 	// unsaved are the keys of records that were changed since the copy was written,
 	// unsavedAll says that these are not all; guarded by mu.
-	unsaved    []string
-	unsavedAll bool
+	unsaved      []string
+	unsavedAll   bool
+	unreplicated error // the last result of saveReplicated; guarded by mu
 }
 
 // NewMirror makes a mirror. It shows an empty view until Run has caught up. Errors
@@ -88,7 +93,7 @@ func NewMirror(nc *nats.Conn, o MirrorOptions) (*Mirror, error) {
 	if o.Log == nil {
 		o.Log = slog.Default()
 	}
-	m := &Mirror{nc: nc, log: o.Log, borrow: o.Borrow, poke: make(chan struct{}, 1), doubt: make(chan struct{}, 1), synced: make(chan struct{})}
+	m := &Mirror{nc: nc, log: o.Log, borrow: o.Borrow, replicate: o.Replicate, poke: make(chan struct{}, 1), doubt: make(chan struct{}, 1), synced: make(chan struct{})}
 	m.lastResult.Store(&pollResult{next: make(chan struct{})})
 	m.view.Store(emptyView())
 	m.guest.Store(o.Guest)
@@ -165,7 +170,7 @@ func (m *Mirror) Changed() <-chan struct{} { return *m.changed.Load() }
 func (m *Mirror) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	var persistErr error
-	if m.exportFile != nil {
+	if m.exportFile != nil && m.replicate == nil {
 		wg.Go(func() { persistErr = m.keepPersisted(ctx) })
 	}
 	retry, started := patience.NewBackoff(resyncPause, resyncPauseMax), time.Now()
@@ -380,6 +385,7 @@ func (m *Mirror) publish(s *state) {
 	}
 	m.known, s.origin = nil, nil // what is shown takes its place
 	v := s.snapshot(old)
+	m.saveReplicated(v)
 	m.view.Store(v)
 	m.mu.Unlock()
 	m.once.Do(func() { close(m.synced) })

@@ -40,6 +40,9 @@ func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect, 
 	if observe != nil && (err == nil || fault.Is(err, fault.Indeterminate)) {
 		observe(key, before.data(), e.data())
 	}
+	if err == nil {
+		err = s.mirror.awaitReplicated(ctx, rev)
+	}
 	return rev, err
 }
 
