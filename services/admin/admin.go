@@ -30,6 +30,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -130,6 +131,8 @@ type Deps struct {
 	// Machines are those of a cluster of several hangar server; nil: the machines that have joined
 	// through NATS servers.
 	Machines Machines
+	// UpdateDisks changes the disks of this server; nil if it has one data directory.
+	UpdateDisks func(context.Context, adminv2.DiskUpdate) (adminv2.DiskUpdateState, error)
 	// Log defaults to slog.Default.
 	Log *slog.Logger
 	// Now is the wall clock; nil means time.Now.
@@ -221,6 +224,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		Notify: s.notify, Driver: s.drive, Rows: deps.Rows, SurvivingRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
 		Connected: deps.Conn.NATS().IsConnected,
 	})
+	s.ops.Machines.UpdateDisks = deps.UpdateDisks
 	s.auditor = s.newAuditor()
 	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)
 	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})

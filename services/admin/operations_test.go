@@ -119,6 +119,8 @@ func walkCluster(do doing, metaID object.NodeID) {
 	do(200, "ConnectClusterNodes", "", []string{metaID.String() + "@10.0.0.1:3901", "nonsense"})
 	do(200, "InviteMachine", "", m{"addresses": []string{"home.example.org:3901"}})
 	do(200, "ListMachines", "", nil)
+	do(200, "UpdateDisks", "", m{})
+	do(400, "UpdateDisks", "", m{"add": "/mnt/d"})
 	do(404, "RemoveMachine", "", m{"machine": "attic"})
 	do(200, "RemoveMachine", "", m{"machine": "barn"})
 	do(200, "GetClusterLayout", "", nil)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/fault"
 )
 
 // inviteMachine requires a token with all permissions, because a joined machine gets full access to
@@ -31,4 +32,18 @@ func removeMachine(c call, in adminv2.MachineRemoval) (adminv2.RemovedMachine, e
 	out, err := c.s.ops.Machines.RemoveMachine(c.ctx, in)
 	out.Unheard = wire.NonNil(out.Unheard)
 	return out, err
+}
+
+// updateDisks requires a token with all permissions, because each disk gets a copy of all secrets.
+func updateDisks(c call, in adminv2.DiskUpdate) (none adminv2.DiskUpdateState, _ error) {
+	if c.token != nil && !c.token.Allows("*") {
+		return none, accessDenied
+	}
+	if update := c.s.ops.Machines.UpdateDisks; update != nil {
+		return update(c.ctx, in)
+	}
+	if in != (adminv2.DiskUpdate{}) {
+		return none, fault.New(fault.Invalid, "this server has one data directory: start it with --disks first")
+	}
+	return adminv2.DiskUpdateState{Done: true}, nil // no change can be pending
 }

@@ -70,6 +70,7 @@ func operations() []operation {
 		unaudited(write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes)),
 		write("InviteMachine", tagCluster, "Makes an invitation with which another machine joins the cluster. An extension.", inviteMachine),
 		read("ListMachines", tagCluster, "The machines that hangar join has made one cluster, or has added to separate processes. An extension.", listMachines, ofMachine),
+		auditBody(slow(write("UpdateDisks", tagCluster, "Adds, removes or replaces a disk of the server that answers, or sets its number of copies. An empty request returns the progress. An extension.", updateDisks))),
 		auditBody(slow(write("RemoveMachine", tagCluster, "Locks a machine out of the cluster, for good. An error while its data is needed, unless it is lost. An extension.", removeMachine))),
 
 		read("GetClusterLayout", tagLayout, "The layout in force and what is staged.", getClusterLayout),

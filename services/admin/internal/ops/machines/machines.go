@@ -21,6 +21,8 @@ type Ops struct {
 	*ops.Cluster
 	Members ops.Machines
 	Layouts *layouts.Ops
+	// UpdateDisks is nil unless this process is a server with several disks.
+	UpdateDisks func(context.Context, adminv2.DiskUpdate) (adminv2.DiskUpdateState, error)
 }
 
 // Joined reports whether the cluster consists of several hangar server processes.

@@ -1,0 +1,21 @@
+package admin
+
+import (
+	"context"
+
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// DiskPlan is the part of the layout that a server with several disks wants.
+type DiskPlan = layouts.DiskPlan
+
+// ApplyDisks takes one step towards a plan, and reports whether the plan is in place.
+func (s *Service) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error) {
+	return s.ops.Layouts.ApplyDisks(ctx, p)
+}
+
+// Dispensable reports whether other nodes that are up have all data of the given nodes.
+func (s *Service) Dispensable(ctx context.Context, nodes ...object.NodeID) bool {
+	return s.ops.Layouts.Dispensable(ctx, nodes...)
+}

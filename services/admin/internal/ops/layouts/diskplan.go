@@ -1,0 +1,149 @@
+package layouts
+
+import (
+	"context"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// DiskPlan is the part of the layout that a server with several disks wants.
+type DiskPlan struct {
+	Roles []catalog.Role
+	// Leaving nodes hand their data over, and Lost nodes are not waited for.
+	Leaving, Lost []object.NodeID
+	// Copies is the replication factor of blocks while no other machine stores data. A higher one in
+	// the layout is kept, unless Exactly is set.
+	Copies  int
+	Exactly bool
+}
+
+// Nodes lists the nodes that the server runs.
+func (p DiskPlan) Nodes() []object.NodeID {
+	nodes := slices.Clone(p.Leaving)
+	for _, r := range p.Roles {
+		nodes = append(nodes, r.Node)
+	}
+	return nodes
+}
+
+// Replicas returns the replication factors of blocks and rows, as far as there are enough disks.
+func (p DiskPlan) Replicas() (blocks, rows int) {
+	blocks = min(p.Copies, countDisks(p.Roles, ops.ServiceBlocks))
+	return blocks, min(max(3, blocks), countDisks(p.Roles, ops.ServiceMeta))
+}
+
+// changes returns the difference to a layout, or nil if there is none.
+func (p DiskPlan) changes(l *catalog.Layout) *catalog.StagedLayout {
+	var s catalog.StagedLayout
+	own, added := 0, slices.Clone(p.Roles)
+	for _, r := range l.Roles {
+		if i := slices.IndexFunc(added, func(wanted catalog.Role) bool { return wanted.Node == r.Node }); i >= 0 {
+			if r.Disk != added[i].Disk { // the operator's capacity, zone and tags stay
+				r.Disk = added[i].Disk
+				s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node, Role: &r})
+			}
+			own, added = own+1, slices.Delete(added, i, i+1)
+		} else if slices.Contains(p.Leaving, r.Node) || slices.Contains(p.Lost, r.Node) {
+			own, s.Changes = own+1, append(s.Changes, catalog.RoleChange{Node: r.Node})
+		}
+	}
+	for _, r := range added {
+		s.Changes = append(s.Changes, catalog.RoleChange{Node: r.Node, Role: &r})
+	}
+	if !p.Exactly {
+		p.Copies = max(p.Copies, l.Blocks.Copies())
+	}
+	if s.Copies, s.MetaCopies = l.Blocks.Copies(), l.Meta.Copies(); own == len(l.Roles) {
+		s.Copies, s.MetaCopies = p.Replicas()
+	}
+	// A machine without any role is being removed from its cluster.
+	if own == 0 || len(s.Changes) == 0 && s.Copies == l.Blocks.Copies() && s.MetaCopies <= l.Meta.Copies() {
+		return nil
+	}
+	return &s
+}
+
+// ApplyDisks takes one step towards a plan, and reports whether the plan is in place. The operator's
+// staged changes are left alone.
+func (o *Ops) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err error) {
+	switch l := o.View().Layout; {
+	case l == nil:
+		return false, nil
+	case l.Change != nil:
+		return false, o.unblock(ctx, l, p.Lost)
+	case p.changes(l) == nil:
+		return !slices.ContainsFunc(p.Leaving, func(n object.NodeID) bool {
+			return o.Duty(ops.ServiceMeta, n) != adminv2.DutyNone || o.Duty(ops.ServiceBlocks, n) != adminv2.DutyNone
+		}), nil
+	}
+	if err := o.Require(ctx, feature.Disks, "A server with several disks"); err != nil {
+		return false, err
+	}
+	l, expect, err := o.Store.Layout(ctx)
+	if err != nil || l.Change != nil || p.changes(l) == nil {
+		return false, err
+	}
+	next, err := o.Place(l, p.changes(l))
+	if err == nil {
+		err = o.outlook(ctx, &next, l, 0) // refuses a change whose data does not fit
+	}
+	if err != nil {
+		return false, err
+	}
+	rev, err := o.Store.ApplyLayout(ctx, next.Layout, expect, 0)
+	if err != nil {
+		return false, err
+	}
+	o.RecordHistory(ctx, &next.Layout)
+	return false, o.Mirror.WaitRevision(ctx, rev)
+}
+
+// unblock keeps a running layout change from waiting for lost nodes. A change that would copy data to
+// one of them is aborted.
+func (o *Ops) unblock(ctx context.Context, l *catalog.Layout, lost []object.NodeID) error {
+	var awaited []object.NodeID
+	for _, service := range catalog.StorageServices {
+		ring := l.Ring(service)
+		for _, n := range lost {
+			if Holds(ring.Next, ring.Nodes, n) {
+				_, err := o.Abort(ctx, l.Version)
+				return err
+			} else if slices.Contains(ring.Nodes, n) && !slices.Contains(l.Change.Skip, n) {
+				awaited = append(awaited, n)
+			}
+		}
+	}
+	if len(awaited) == 0 {
+		return nil
+	}
+	return fault.Wrap(fault.Conflict, o.SkipLost(ctx, awaited), "skipping a lost disk")
+}
+
+// Dispensable reports whether other nodes that are up have every write that the given nodes have
+// acknowledged: in each of their replica sets, the rest is too small to form a quorum.
+func (o *Ops) Dispensable(ctx context.Context, nodes ...object.NodeID) bool {
+	l := o.View().Layout
+	if l == nil {
+		return true
+	}
+	o.Fleet.Look(ctx)
+	up := o.NodesUp()
+	for _, service := range catalog.StorageServices {
+		ring := l.Ring(service)
+		for p := range ring.Assign {
+			set := ring.Sets(layout.Partition(p))[0]
+			rest := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return up[n] && !slices.Contains(nodes, n) })
+			if slices.ContainsFunc(nodes, set.Has) && len(rest) >= set.Majority() {
+				return false
+			}
+		}
+	}
+	return true
+}

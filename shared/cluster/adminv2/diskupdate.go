@@ -1,0 +1,20 @@
+package adminv2
+
+// DiskUpdate changes the disks of the server that answers. Add and Remove together replace a disk.
+type DiskUpdate struct {
+	// Add and Remove are absolute paths on that server.
+	Add    string `json:"add,omitempty"`
+	Remove string `json:"remove,omitempty"`
+	// GiveUp replaces a disk even if it had the only replica of some blocks.
+	GiveUp bool `json:"giveUp,omitempty"`
+	// Copies is the number of disks that hold each object; 0 keeps it.
+	Copies int `json:"copies,omitempty"`
+}
+
+// DiskUpdateState is the progress of all changes to a server's disks.
+type DiskUpdateState struct {
+	Done bool `json:"done"`
+	// Waiting says why the layout cannot be changed. The server keeps trying.
+	Waiting  string   `json:"waiting,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+}
