@@ -4,7 +4,6 @@ import (
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/autobackup"
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // ownAPI returns a client of this process's Admin API.
@@ -14,13 +13,13 @@ func (s *server) ownAPI(adm *admin.Service) *adminclient.Client {
 
 // thenBackUp extends the last step of the start by the daily backups of HANGAR_BACKUP_TO, so that no
 // backup holds half of a takeover.
-func (s *server) thenBackUp(ready func(admin.Bootstrapped) error, adm *admin.Service, self object.NodeID) func(admin.Bootstrapped) error {
+func (s *server) thenBackUp(ready func(admin.Bootstrapped) error, adm *admin.Service, self string) func(admin.Bootstrapped) error {
 	return func(made admin.Bootstrapped) error {
 		if err := ready(made); err != nil || s.c.Backup.To == "" {
 			return err
 		}
 		r := autobackup.Runner{
-			Config: s.c.Backup, Self: self.String(), API: s.ownAPI(adm), Window: s.c.Gateway.Window, Log: s.t.Logger, Now: s.now, ConfirmTime: s.clock.Confirm,
+			Config: s.c.Backup, Self: self, API: s.ownAPI(adm), Window: s.c.Gateway.Window, Log: s.t.Logger, Now: s.now, ConfirmTime: s.clock.Confirm,
 		}
 		s.g.Go("scheduled backups", r.Run)
 		return nil

@@ -34,20 +34,24 @@ func Commands(version string) cli.Servers { return commands{version} }
 
 type commands struct{ version string }
 
-func (c commands) Server(ctx context.Context, dir string) error { return c.serve(ctx, dir, nil) }
+func (c commands) Server(ctx context.Context, dir string, settings ...string) error {
+	return c.serve(ctx, dir, nil, settings...)
+}
 
 func (c commands) Join(ctx context.Context, dir string, o cli.JoinOptions) error {
 	return c.serve(ctx, dir, &Invited{membership.NewRequest(o.Line, o.Zone, o.Services, o.Witness), o.Only})
 }
 
-func (c commands) serve(ctx context.Context, dir string, invited *Invited) error {
+func (c commands) serve(ctx context.Context, dir string, invited *Invited, settings ...string) error {
 	var cfg Config
-	if err := config.Parse(&cfg, os.Environ()); err != nil {
+	if err := config.Parse(&cfg, append(os.Environ(), settings...)); err != nil {
 		return err
 	}
 	cfg.Dir, cfg.Version, cfg.Out, cfg.Invited = dir, c.version, os.Stdout, invited
-	if err := takeover.CheckDataDir(dir); err != nil {
-		return err
+	if dir != "" {
+		if err := takeover.CheckDataDir(dir); err != nil {
+			return err
+		}
 	}
 	return Run(ctx, cfg)
 }

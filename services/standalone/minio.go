@@ -10,15 +10,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -71,43 +70,34 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	if err := cmp.Or(config.Parse(&settings, config.Select(start.Environ, settings)), config.Parse(&commandLine, config.Select(start.Environ, commandLine))); err != nil {
 		return nil, err
 	}
-	defer func() { c.linkDataDir(commandLine.DataLink) }()
+	c.dataLink = commandLine.DataLink
 	if len(start.Drives) == 1 {
 		if plain, err := takeover.IsPlainStore(start.Drives[0]); plain || err != nil {
 			c.Dir, c.Notices = start.Drives[0], append(c.Notices, takeover.ForeignFiles(start.Drives))
 			return nil, err
 		}
 	}
-	usable, absent, err := settings.Mounted(start.Drives)
+	v := takeover.Volume{Drives: disks.Readable(start.Drives), Reserve: c.Blocks.ReserveMiB << 20, MasterKey: start.MasterKey, Settings: settings}
+	if !slices.ContainsFunc(takeover.Folders(v.Drives), disks.IsMember) {
+		v.Drives = start.Drives // only a store with redundancy starts without a failed drive
+	}
+	usable, absent, err := settings.Mounted(v.Drives)
 	if err != nil {
 		return nil, err
 	}
-	place, err := minio.Place(usable)
+	v.Absent = absent
+	create, err := c.placeStore(&v, start.Drives, usable)
 	if err != nil {
 		return nil, err
 	}
-	c.Dir = place.Store
-	if err := datadir.Emptied(filepath.Dir(c.Dir), filepath.Join(c.Dir, "meta")); err != nil {
-		return nil, errors.New(control.Reason(err))
+	job, notice, err := takeover.Prepare(v)
+	if c.Notices = append(c.Notices, notice); err == nil && create != nil {
+		err = create()
 	}
-	spread := len(place.Blocks) > 0 && c.Blocks.DataDirs == ""
-	if spread {
-		c.Blocks.DataDirs = "main," + strings.Join(place.Blocks, ",")
-		c.Notices = append(c.Notices, fmt.Sprintf("Hangar spreads one copy of the data over these %d drives, without erasure coding: a failed drive loses objects. See docs/operations/minio-server.md#several-drives.", len(usable)))
-	}
-	job, notice, err := takeover.Prepare(takeover.Volume{
-		Drives: start.Drives, Absent: absent, Store: c.Dir, BlockFolders: place.Blocks, DataDirs: c.Blocks.DataDirs, Reserve: c.Blocks.ReserveMiB << 20,
-		MasterKey: start.MasterKey, Settings: settings,
-	})
-	if c.Notices = append(c.Notices, notice); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	if spread {
-		if err := place.Create(); err != nil {
-			return nil, err
-		}
-	}
-	c.volume = usable[0]
+	c.volume, c.takeoverDir = usable[0], v.Store
 	c.Buckets, notice, err = c.bucketFolders()
 	c.Notices = append(c.Notices, notice)
 	return job, err
@@ -116,7 +106,7 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 // bucketFolders lists the folders of the volume that become empty buckets. The folders of MinIO's
 // buckets are excluded, because the takeover imports them.
 func (c *Config) bucketFolders() (buckets []string, notice string, err error) {
-	taken, err := takeover.Buckets(c.Dir)
+	taken, err := takeover.Buckets(c.takeoverDir)
 	if err != nil {
 		return nil, "", err
 	}
@@ -150,7 +140,8 @@ func (s *server) watchFolders(ctx context.Context, adm *admin.Service) error {
 }
 
 // linkDataDir points the symbolic link of HANGAR_DATA_LINK at the data directory.
-func (c *Config) linkDataDir(link string) {
+func (c *Config) linkDataDir() {
+	link := c.dataLink
 	if link == "" || c.Dir == "" {
 		return
 	}

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -60,7 +61,7 @@ func (s *server) bootstrapOwned(ctx context.Context, adm *admin.Service, before 
 	if made.Key, err = adm.Own(ctx, owner); err != nil {
 		return made, err
 	}
-	warnings, err := takeover.Audit(s.c.Dir, s.mirror.View())
+	warnings, err := takeover.Audit(cmp.Or(s.c.takeoverDir, s.c.Dir), s.mirror.View())
 	s.c.Notices = append(s.c.Notices, warnings...)
 	return made, err
 }

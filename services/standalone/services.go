@@ -1,8 +1,8 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"net"
 	"path/filepath"
 	"sync"
@@ -17,47 +17,30 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
-	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// conns are the services' connections.
+// conns are the services' connections. A server with several disks has no meta and blocks here.
 type conns struct{ meta, blocks, admin, gateway *rpc.Conn }
 
 // services starts everything above the broker: control state first, then
 // storage, then what clients talk to. It calls ready at the end, which a server that is partitioned
 // reaches only after services has returned.
 func (s *server) services(ctx context.Context, before datadir.Access, ready func(admin.Bootstrapped) error) error {
-	metaNode, err := meta.Identify(s.c.Meta.Dir)
+	n, err := s.connectServices()
 	if err != nil {
 		return err
 	}
-	blocksNode, err := blocks.Identify(s.c.Blocks.Dir)
-	if err != nil {
-		return err
+	o := control.MirrorOptions{Log: s.t.Logger, PersistTo: filepath.Join(s.c.Dir, process.ControlCopy), Known: s.startup.Known, Shared: s.member.InCluster}
+	if s.c.disks != nil {
+		o.Replicate = s.c.disks.Sync
 	}
-	if err := s.member.SetNodes(metaNode, blocksNode); err != nil {
-		return err
-	}
-	var n conns
-	for _, x := range []struct {
-		name string
-		node object.NodeID
-		into **rpc.Conn
-	}{{"meta", metaNode, &n.meta}, {"blocks", blocksNode, &n.blocks}, {"admin", object.NewNodeID(), &n.admin}, {"gateway", object.NewNodeID(), &n.gateway}} {
-		if *x.into, err = s.connect(ctx, x.name, x.node); err != nil {
-			return err
-		}
-	}
-	s.mirror, err = process.Follow(s.g, n.admin, control.MirrorOptions{
-		Log: s.t.Logger, PersistTo: filepath.Join(s.c.Dir, process.ControlCopy), Known: s.startup.Known, Shared: s.member.InCluster,
-	})
+	s.mirror, err = process.Follow(s.g, n.admin, o)
 	s.startup.Known = nil
 	if err != nil {
 		return err
@@ -70,15 +53,43 @@ func (s *server) services(ctx context.Context, before datadir.Access, ready func
 		return err
 	}
 	process.WarnOfDates(s.t.Health, s.now, s.c.Dir, s.c.Meta.Dir, s.c.Blocks.Dir)
-	s.clock = process.GuardClock(s.g, s.t, s.now, s.mirror, "meta", n.meta)
+	s.clock = process.GuardClock(s.g, s.t, s.now, s.mirror, "meta", cmp.Or(n.meta, n.admin))
 	return s.serve(ctx, n, before, ready)
+}
+
+// connectServices opens a connection for each service.
+func (s *server) connectServices() (n conns, err error) {
+	open := func(name string, node object.NodeID, failed error) (conn *rpc.Conn) {
+		if err = cmp.Or(err, failed); err != nil {
+			return nil
+		}
+		if conn, err = connect(s.g, s.connOptions(name, node)); err == nil {
+			s.metrics.Connected(conn)
+		}
+		return conn
+	}
+	if s.c.disks == nil {
+		node, failed := meta.Identify(s.c.Meta.Dir)
+		if n.meta = open("meta", node, failed); err != nil {
+			return n, err
+		}
+		node, failed = blocks.Identify(s.c.Blocks.Dir)
+		if n.blocks = open("blocks", node, failed); err == nil {
+			err = s.member.SetNodes(n.meta.Node(), node)
+		}
+	}
+	n.admin, n.gateway = open("admin", object.NewNodeID(), nil), open("gateway", object.NewNodeID(), nil)
+	return n, err
 }
 
 // serve starts the services once the control state is followed.
 func (s *server) serve(ctx context.Context, n conns, before datadir.Access, ready func(admin.Bootstrapped) error) error {
 	clock := register.NewClock(register.NewNode(), s.now)
 	rings := process.Rings{Mirror: s.mirror}
-	near := func(node object.NodeID) bool { return node == n.meta.Node() }
+	near, self := s.c.disks.Has, s.c.disks.ID
+	if s.c.disks == nil {
+		near, self = func(node object.NodeID) bool { return node == n.meta.Node() }, n.meta.Node().String
+	}
 	rows := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, Zones: s.zones(n.gateway)})
 	// Only the gateway trades consistency: what decides over bodies and buckets
 	// does not.
@@ -99,7 +110,7 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 		return err
 	}
 	storage := sync.OnceValue(func() error {
-		if err := s.storage(ctx, n, rows); err != nil {
+		if err := s.storage(n, adm, rows); err != nil {
 			return err
 		}
 		if err := s.listenBeforeS3(ctx, adm); err != nil {
@@ -108,7 +119,7 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 		return s.gateway(n, loose, content, adm)
 	})
 	management := sync.OnceValue(func() error { return s.management(n, adm) })
-	ready = s.thenBackUp(ready, adm, n.meta.Node())
+	ready = s.thenBackUp(ready, adm, self())
 	finish := func(ctx context.Context) error {
 		made, err := s.complete(ctx, n, adm, before)
 		if err == nil {
@@ -140,28 +151,13 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 	return s.servePartitioned(storage, management, finish)
 }
 
-// storage starts the storage nodes of this machine.
-func (s *server) storage(ctx context.Context, n conns, rows metaapi.Rows) error {
-	if err := s.member.Expose(ctx); err != nil {
-		return err
-	}
-	if err := s.meta(ctx, n); err != nil {
-		return err
-	}
-	if err := s.blocks(n, rows); err != nil {
-		return err
-	}
-	s.member.MarkServing()
-	return nil
-}
-
 // management starts the Admin API, and lets the control state move.
 func (s *server) management(n conns, adm *admin.Service) error {
 	s.consolePath = adm.ConsolePath
 	id := identity("admin", s.c, n.admin, "")
 	id.Node.AdminAddr, id.Node.Targets, id.Node.Seals = s.c.Admin.Addr, adm.Targets(), s.seals
 	id.Node.Alerts = adm.Alerts()
-	if err := s.register(n.admin, id); err != nil {
+	if err := s.register(s.g, n.admin, id); err != nil {
 		return err
 	}
 	if err := process.Serve(s.g, "admin", adm.Run, adm.Ready()); err != nil {
@@ -189,11 +185,15 @@ func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Cli
 	if err != nil {
 		return nil, err
 	}
-	return admin.New(ctx, s.c.Admin, admin.Deps{
+	deps := admin.Deps{
 		Conn: n.admin, Store: store, Listener: s.adminPort, Mirror: s.mirror, Rows: rows, LeftRows: loose, Blocks: content, Dir: s.c.Dir,
 		Registry: s.t.Registry, Health: s.t.Health, Warn: s.t.Health.Warn, Log: s.t.Logger, Now: s.now, Clock: s.clock,
 		Machines: s.member.Peers(), Outages: rows.Outages(),
-	})
+	}
+	if s.c.disks != nil {
+		deps.UpdateDisks = s.c.disks.Update
+	}
+	return admin.New(ctx, s.c.Admin, deps)
 }
 
 // complete writes what the control state lacks: at the first start the cluster, and after a join
@@ -201,18 +201,13 @@ func (s *server) admin(ctx context.Context, n conns, rows, loose *metaclient.Cli
 func (s *server) complete(ctx context.Context, n conns, adm *admin.Service, before datadir.Access) (made admin.Bootstrapped, err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	disk, err := process.Disk(s.c.Dir)
-	if err != nil {
-		return made, fmt.Errorf("%s: %w", s.c.Dir, err)
-	}
-	role := func(node object.NodeID, service string) catalog.Role {
-		return catalog.Role{Node: node, Service: service, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes}
-	}
 	in := admin.BootstrapInput{
 		Region: s.c.Region, ReplicationFactor: 1, Consistency: s.c.Consistency,
-		Roles:     []catalog.Role{role(n.meta.Node(), "meta"), role(n.blocks.Node(), "blocks")},
 		AccessKey: s.c.AccessKey, SecretKey: s.c.SecretKey, Bucket: s.c.Bucket,
 		Keep: s.keep(before), Kept: before.AccessKey,
+	}
+	if err := s.firstLayout(n, &in); err != nil {
+		return made, err
 	}
 	err = s.retryUnavailable(ctx, func() (err error) {
 		if made, err = s.bootstrap(ctx, adm, before, in); err != nil {
@@ -221,51 +216,6 @@ func (s *server) complete(ctx context.Context, n conns, adm *admin.Service, befo
 		return s.member.ProposeRoles(ctx, adm, in.Roles)
 	})
 	return made, err
-}
-
-// meta starts the node that keeps rows, if this machine runs one.
-func (s *server) meta(ctx context.Context, n conns) error {
-	if !s.member.Runs(membership.Meta) {
-		return nil
-	}
-	m, err := meta.New(s.c.Meta, meta.Deps{Server: n.meta, Caller: n.meta, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: s.t, Now: s.now, Clock: s.clock, Others: true, Stirred: s.mirror.Current})
-	if err != nil {
-		return s.member.Refill(ctx, err)
-	}
-	run := func(ctx context.Context) error { return s.member.Refill(ctx, m.Run(ctx)) }
-	if err := process.Serve(s.g, "metadata", run, m.Ready()); err != nil {
-		return err
-	}
-	id := identity("meta", s.c, n.meta, s.c.Meta.Dir)
-	if id.Node.Replaces, err = shared.Before(s.c.Meta.Dir); err != nil {
-		return err
-	}
-	id.Failing, id.Age, id.Log = m.Failing, m.Age, s.t.Logger
-	id.Await = func(ctx context.Context, rev catalog.Revision) error { return m.Await(ctx, s.mirror, rev) }
-	s.failing = append(s.failing, m.Failing)
-	return s.register(n.meta, id)
-}
-
-// blocks starts the node that keeps blocks, if this machine runs one.
-func (s *server) blocks(n conns, rows metaapi.Rows) error {
-	if !s.member.Runs(membership.Blocks) {
-		return nil
-	}
-	b, err := blocks.New(s.c.Blocks, blocks.Deps{
-		Server: n.blocks, Caller: n.blocks, Control: s.mirror, Verifier: versions.NewVerifier(rows, s.clock.Confirmed),
-		Purger: versions.Store{Rows: rows, Now: s.clock.Now, Confirm: s.clock.Confirm}.Purger(),
-		Census: versions.NewCensus(rows, func() []object.BucketID { return s.mirror.View().BucketIDs() }), Telemetry: s.t, Buffers: s.buffers,
-	})
-	if err != nil {
-		return err
-	}
-	if err := process.Serve(s.g, "blocks", b.Run, b.Ready()); err != nil {
-		return err
-	}
-	id := identity("blocks", s.c, n.blocks, s.c.Blocks.Dir)
-	id.Failing, id.Disks, id.Log = b.Failing, b.Disks, s.t.Logger
-	s.failing = append(s.failing, b.Failing)
-	return s.register(n.blocks, id)
 }
 
 func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Store, adm *admin.Service) error {
@@ -302,12 +252,12 @@ func (s *server) gateway(n conns, rows *metaclient.Client, content blockapi.Stor
 	id.Node.Seals, id.Sealing = s.seals, gw.SealBacklog(s.g, id.Node.ID)
 	id.Await = func(ctx context.Context, rev catalog.Revision) error { return gw.Await(ctx, s.mirror, rev) }
 	id.Traffic = gw.Traffic
-	return s.register(n.gateway, id)
+	return s.register(s.g, n.gateway, id)
 }
 
 // register makes a service visible, as it is when it is a process of its own.
-func (s *server) register(conn *rpc.Conn, id process.Identity) error {
-	id.Now, id.Clock = s.now, s.clock
+func (s *server) register(g *lifecycle.Group, conn *rpc.Conn, id process.Identity) error {
+	id.Now, id.Clock = s.now, cmp.Or(id.Clock, s.clock)
 	if id.Node.Service == "admin" { // they are those of the process: one of its services tells them
 		id.Health = s.t.Health
 	}
@@ -315,7 +265,7 @@ func (s *server) register(conn *rpc.Conn, id process.Identity) error {
 	if err != nil {
 		return err
 	}
-	s.g.Defer(id.Node.Service+" presence", func(context.Context) error { return stop() })
+	g.Defer(id.Node.Service+" presence", func(context.Context) error { return stop() })
 	return nil
 }
 

@@ -30,7 +30,7 @@ func (s *server) runSetup(adm *admin.Service, before datadir.Access, made admin.
 	s.t.Health.Register("ready", func(context.Context) error { return nil })
 	target := takeover.Target{
 		S3:          migrate.Store{Endpoint: s.privateS3, Region: made.Cluster.Region, KeyID: s.c.AccessKey, Secret: s.c.SecretKey},
-		ImportUsers: adm.ImportUsers, Management: adm.Management(), Log: s.c.Out,
+		ImportUsers: adm.ImportUsers, Management: adm.Management(), Log: s.c.Out, SetCopies: s.c.disks.SetCopies,
 		Status: func(line string) {
 			progress.Store(&[]string{"S3 clients wait while MinIO's volume is taken over: " + line})
 		},

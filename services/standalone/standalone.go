@@ -25,6 +25,7 @@ import (
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/services/standalone/internal/tools/autobackup"
@@ -52,6 +53,9 @@ type Config struct {
 	Backup  autobackup.Config
 
 	LocalTLS LocalTLS
+
+	Disks      []string `env:"HANGAR_DISKS" desc:"Directories on separate disks, comma separated. The store survives the loss of any one of them"`
+	DiskCopies int      `env:"HANGAR_DISK_COPIES" envDefault:"0" desc:"Number of those disks that hold each object: 1, 2 or 3. 0 changes nothing, and means 2 for a new store"`
 
 	Region      string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
 	Consistency catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
@@ -90,6 +94,13 @@ type Config struct {
 	setup setup `env:"-"`
 	// volume, unless empty, is the folder whose subfolders become buckets.
 	volume string `env:"-"`
+	// takeoverDir holds the state of a takeover, and dataLink is HANGAR_DATA_LINK.
+	takeoverDir string `env:"-"`
+	dataLink    string `env:"-"`
+	// origin, unless empty, is the store of hangar minio server that moves to Disks.
+	origin string `env:"-"`
+	// disks is nil for a server with one data directory.
+	disks *disks.Set `env:"-"`
 }
 
 // mostMemory is what the Go runtime stays below, if it can.
@@ -99,7 +110,11 @@ const mostMemory = 320 << 20
 // directory as it was.
 func Run(ctx context.Context, c Config) (ended error) {
 	defer func() { ended = shared.Explain(c.Dir, ended) }()
-	process.LimitMemory(ctx, mostMemory)
+	if err := c.openDisks(); err != nil {
+		return err
+	}
+	c.linkDataDir()
+	process.LimitMemory(ctx, c.memoryLimit())
 	process.ShareProcessors()
 	notice := c.listen()
 	if err := c.prepare(ctx); err != nil {
@@ -179,6 +194,9 @@ func (c *Config) prepare(ctx context.Context) error {
 		}
 		defer l.Close() // all are open at once: two may not be the same
 	}
+	if c.disks != nil {
+		return nil
+	}
 	// Before a new store begins where a disk is not mounted.
 	if err := cmp.Or(shared.Emptied(c.Dir, c.Meta.Dir), shared.Mounted(c.Meta.Dir, "node-id"), shared.Mounted(c.Blocks.Dir, "node-id")); err != nil {
 		return errors.New(control.Reason(err))
@@ -257,7 +275,8 @@ type server struct {
 	// privateS3 is the URL at which setup reaches the S3 API.
 	privateS3 string
 	// buffers is the memory that block client and block service share.
-	buffers *blockcodec.Buffers
+	buffers     *blockcodec.Buffers
+	diskMetrics disks.Metrics
 }
 
 func (c *Config) telemetry() (telemetry.Config, error) {
@@ -300,7 +319,7 @@ func (s *server) ready(before datadir.Access, made admin.Bootstrapped, notice st
 	if err != nil {
 		return err
 	}
-	s.lacking = len(away) > 0
+	s.lacking = len(away) > 0 && (s.c.disks == nil || !s.c.disks.Available())
 	if welcome := s.member.Welcome(); welcome != "" {
 		away, s.lacking = []string{welcome}, false
 	}
@@ -311,18 +330,21 @@ func (s *server) ready(before datadir.Access, made admin.Bootstrapped, notice st
 	return nil
 }
 
-// connect gives a service its own connection; it answers as node.
-func (s *server) connect(ctx context.Context, name string, node object.NodeID) (*rpc.Conn, error) {
-	conn, err := rpc.Connect(ctx, rpc.Options{
+// connOptions describe a service's own connection, which answers as the given node.
+func (s *server) connOptions(name string, node object.NodeID) rpc.Options {
+	return rpc.Options{
 		InProcess: s.member, Dial: s.member.Dial, Token: s.c.NATSToken, Name: "hangar " + name,
-		Node: node, Lane: s.lane, Tracer: s.t.Tracers, Observe: s.metrics.Observe, Logger: s.t.Logger,
-	})
-	if err != nil {
-		return nil, err
+		Node: node, Lane: s.lane, Tracer: s.t.Tracers, ObserveContext: s.metrics.ObserveContext, Logger: s.t.Logger,
 	}
-	s.metrics.Connected(conn)
-	s.g.Defer(name+" connection", func(ctx context.Context) error { defer conn.Close(); return conn.Drain(ctx) })
-	return conn, nil
+}
+
+// connect opens a connection that is closed when g stops.
+func connect(g *lifecycle.Group, o rpc.Options) (*rpc.Conn, error) {
+	conn, err := rpc.Connect(g.Context(), o)
+	if err == nil {
+		g.Defer(o.Name+" connection", func(ctx context.Context) error { defer conn.Close(); return conn.Drain(ctx) })
+	}
+	return conn, err
 }
 
 // keep writes down a key that is about to be made. The rest of what remember
@@ -364,7 +386,10 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 	if control.Unopened(a.SecretKey) { // the root key is missing: the file keeps what it has
 		a.AccessKey, a.SecretKey = before.AccessKey, before.SecretKey
 	}
-	return a, datadir.WriteAccess(s.c.Dir, a)
+	if err := datadir.WriteAccess(s.c.Dir, a); err != nil || s.c.disks == nil {
+		return a, err
+	}
+	return a, s.c.disks.Sync()
 }
 
 // deleted says what of what was asked for is not there because it was deleted.
@@ -381,6 +406,9 @@ func (s *server) deleted(made admin.Bootstrapped) (notices []string) {
 // away says which folders of this server hold nothing of what the cluster stored. That
 // is as it should be if other machines hold all of it.
 func (s *server) away() (notices []string, err error) {
+	if s.c.disks != nil {
+		return s.c.disks.Warnings(), nil
+	}
 	l, staged := s.mirror.View().Layout, s.mirror.View().Staged
 	if l == nil {
 		return nil, nil

@@ -122,16 +122,30 @@ func mountRecordPath(path string) (record, resolved string) {
 	if err != nil {
 		return "", path
 	}
-	home := os.Getenv("XDG_STATE_HOME")
-	if user, err := os.UserHomeDir(); home == "" && err == nil {
-		home = filepath.Join(user, ".local", "state")
-	}
+	home := StateHome()
 	if !filepath.IsAbs(home) || within(home, resolved) {
 		return "", resolved
 	}
 	drive := filepath.VolumeName(resolved) // the drive's colon is not valid in a file name on Windows
 	name := url.QueryEscape(drive) + url.PathEscape(resolved[len(drive):])
 	return filepath.Join(home, "hangar", "mounts", name), resolved
+}
+
+// StateHome returns XDG_STATE_HOME or its default, or "" if the user has no home directory.
+func StateHome() string {
+	home := os.Getenv("XDG_STATE_HOME")
+	if user, err := os.UserHomeDir(); home == "" && err == nil {
+		home = filepath.Join(user, ".local", "state")
+	}
+	return home
+}
+
+// ForgetMount removes the mount record of a directory whose disk was identified in another way.
+func ForgetMount(path string) error {
+	if record, _ := mountRecordPath(path); Mounted(path, idFile) != nil {
+		return os.Remove(record)
+	}
+	return nil
 }
 
 func within(path, dir string) bool {

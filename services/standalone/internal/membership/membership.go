@@ -183,23 +183,23 @@ func (m *Member) Dial(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // SetNodes publishes the ids of this machine's storage nodes in the machine list.
-func (m *Member) SetNodes(meta, blocks object.NodeID) error {
-	return m.net.SetNodes([]string{meta.String(), blocks.String()})
+func (m *Member) SetNodes(nodes ...object.NodeID) error {
+	ids := make([]string, len(nodes))
+	for i, n := range nodes {
+		ids[i] = n.String()
+	}
+	return m.net.SetNodes(ids)
 }
 
 // Attach gives the Member the control state mirror and the services' connections, once they exist.
 func (m *Member) Attach(l Local) { m.local = l }
 
-// Expose lets other machines connect to this machine's NATS server and storage nodes.
-func (m *Member) Expose(ctx context.Context) error {
-	m.host.AcceptClients()
-	open := func(n Node, service string) error {
-		return n.Conn.Open(ctx, rpc.Inlet{On: m.net.Listen(service), Announce: net.JoinHostPort(m.net.Self().String(), service), Afar: true})
-	}
-	if err := open(m.local.Meta, "rows"); err != nil {
-		return err
-	}
-	return open(m.local.Blocks, "blocks")
+// Expose lets other machines connect to this machine's NATS server.
+func (m *Member) Expose() { m.host.AcceptClients() }
+
+// ExposeNode lets other machines connect to a storage node, under a name that is unique on this machine.
+func (m *Member) ExposeNode(ctx context.Context, conn *rpc.Conn, name string) error {
+	return conn.Open(ctx, rpc.Inlet{On: m.net.Listen(name), Announce: net.JoinHostPort(m.net.Self().String(), name), Afar: true})
 }
 
 // MarkServing records that the storage nodes are serving. Joining machines are admitted only after

@@ -136,6 +136,9 @@ func (m *Member) AwaitCluster(ctx context.Context) error {
 		}
 	}
 	alone := func(n Node, service string) error {
+		if n.Conn == nil { // the server has several disks
+			return nil
+		}
 		return process.Alone(ctx, n.Conn, process.Describe(service, m.o.Version, m.o.Zone, n.Conn.Node()), n.Dir)
 	}
 	if err := alone(m.local.Meta, machines.Meta); err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -27,8 +28,8 @@ import (
 
 // Servers starts long-running processes; the commands only parse flags for it.
 type Servers interface {
-	// Server runs everything in one process on dir.
-	Server(ctx context.Context, dir string) error
+	// Server runs everything in one process on dir. The settings override the environment.
+	Server(ctx context.Context, dir string, settings ...string) error
 	// Join makes dir that of a machine in the cluster that a line invites to, then is Server.
 	Join(ctx context.Context, dir string, o JoinOptions) error
 	// MinIO runs everything in one process, started by MinIO's arguments and variables.
@@ -209,18 +210,29 @@ func misuse(cmd *cobra.Command, err error) string {
 }
 
 func serverCommand(c *command.CLI, s Servers) *cobra.Command {
-	return &cobra.Command{
+	var disks []string
+	var copies int
+	cmd := &cobra.Command{
 		Use: "server --data DIR", GroupID: "run", Args: cobra.NoArgs,
 		Short:   "Run the whole store in this process",
-		Long:    "Run the gateway, metadata, block and admin services and a NATS server in one\nprocess on one data directory. The first start creates the cluster and prints\nhow to connect; the credentials are kept in DIR/credentials.json (mode 0600).\n\nSettings:\n" + s.ServerHelp(),
-		Example: "  hangar server --data /var/lib/hangar\n  HANGAR_S3_ADDR=:9000 HANGAR_DEFAULT_BUCKET=photos hangar server --data ./data",
+		Long:    "Run the gateway, metadata, block and admin services and a NATS server in one\nprocess on one data directory. The first start creates the cluster and prints\nhow to connect; the credentials are kept in DIR/credentials.json (mode 0600).\n\nWith --disks, the store survives the loss of any one disk, and of DIR.\n\nSettings:\n" + s.ServerHelp(),
+		Example: "  hangar server --data /var/lib/hangar\n  hangar server --disks /mnt/a,/mnt/b,/mnt/c\n  HANGAR_S3_ADDR=:9000 HANGAR_DEFAULT_BUCKET=photos hangar server --data ./data",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if c.Dir() == "" {
+			var settings []string
+			if len(disks) > 0 {
+				settings = append(settings, "HANGAR_DISKS="+strings.Join(disks, ","))
+			} else if c.Dir() == "" && os.Getenv("HANGAR_DISKS") == "" {
 				return command.UsageError(fmt.Errorf("specify a data directory: hangar server --data DIR"))
 			}
-			return s.Server(cmd.Context(), c.Dir())
+			if copies != 0 {
+				settings = append(settings, fmt.Sprint("HANGAR_DISK_COPIES=", copies))
+			}
+			return s.Server(cmd.Context(), c.Dir(), settings...)
 		},
 	}
+	cmd.Flags().StringArrayVar(&disks, "disks", nil, "`directories` on separate disks, comma separated (default from HANGAR_DISKS)")
+	cmd.Flags().IntVar(&copies, "copies", 0, "number of disks that hold each object (default from HANGAR_DISK_COPIES, else 2)")
+	return cmd
 }
 
 func devCommand(c *command.CLI, s Servers) *cobra.Command {

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/tools/miniodisks"
@@ -37,6 +38,9 @@ type Cleanup struct {
 
 // OpenCleanup opens the MinIO drives that were taken over by the store in the given data directory.
 func OpenCleanup(store, masterKey string) (*Cleanup, error) {
+	if !exists(filepath.Join(store, stateFile)) { // a replaced drive, or the data directory beside the drives
+		store = Newest(append([]string{store}, disks.Listed(store)...))
+	}
 	s, err := readState(store)
 	switch {
 	case err != nil:

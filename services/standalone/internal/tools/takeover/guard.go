@@ -32,8 +32,7 @@ func (o *Settings) Mounted(drives []string) (usable, absent []string, err error)
 	}
 	var s state
 	serving := !hasMinIO(drives)
-	if i := slices.IndexFunc(drives, func(dir string) bool { return exists(filepath.Join(dir, datadir.InVolume)) }); i >= 0 {
-		store := filepath.Join(drives[i], datadir.InVolume)
+	if store := Newest(Folders(drives)); exists(store) {
 		if s, err = readState(store); err != nil {
 			return nil, nil, err
 		}
@@ -52,6 +51,14 @@ func (o *Settings) Mounted(drives []string) (usable, absent []string, err error)
 		}
 	}
 	return usable, absent, nil
+}
+
+// Folders returns the path of Hangar's folder on each drive.
+func Folders(drives []string) (folders []string) {
+	for _, drive := range drives {
+		folders = append(folders, filepath.Join(drive, datadir.InVolume))
+	}
+	return folders
 }
 
 func holdsStore(dir string) bool {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"math"
 	"path/filepath"
 	"strings"
 	"time"
@@ -82,11 +83,12 @@ const bytesPerVersion = 2 << 10
 
 // checkSpace returns an error if the copied objects would not fit on the drives beside MinIO's
 // files.
-func (v *Volume) checkSpace(inv inventory) error {
+func (v *Volume) checkSpace(inv inventory, copies int64) error {
 	if v.allows(optionNoSpaceCheck) {
 		return nil
 	}
-	var free, usable int64
+	need := inv.bytes + inv.versions*bytesPerVersion
+	free, usable, least := int64(0), int64(0), int64(math.MaxInt64)
 	var dirs []string
 	seen := map[uint64]bool{}
 	for _, dir := range v.blockDirs() {
@@ -105,10 +107,9 @@ func (v *Volume) checkSpace(inv inventory) error {
 			return err
 		}
 		seen[info.Device], dirs = true, append(dirs, dir)
-		free, usable = free+bytes, usable+max(bytes-v.Reserve, 0)
+		free, usable, least = free+bytes, usable+max(bytes-v.Reserve, 0), min(least, bytes)
 	}
-	need := inv.bytes + inv.versions*bytesPerVersion
-	if need < usable {
+	if need *= copies; need < usable && (copies == 1 || need/int64(len(dirs)) < least-v.Reserve) { // each drive gets its share
 		return nil
 	}
 	return fmt.Errorf("not enough free space to take MinIO's volume over: the copy needs at least %s in %s, and %s are free. MinIO's "+
@@ -116,8 +117,23 @@ func (v *Volume) checkSpace(inv inventory) error {
 		terminal.Bytes(need+v.Reserve*int64(len(dirs))), strings.Join(dirs, ", "), terminal.Bytes(free))
 }
 
+// fitCopies checks the space, and goes down to one copy of each object if more would not fit.
+func (j *Job) fitCopies(ctx context.Context, inv inventory) error {
+	if err := j.checkSpace(inv, 1); err != nil || j.Copies < 2 {
+		return err
+	}
+	if j.checkSpace(inv, int64(j.Copies)) == nil {
+		return nil
+	}
+	j.log("warning: %d copies do not fit beside MinIO's files. Hangar stores one copy, so a failed drive loses objects. After hangar minio cleanup, run: hangar disk copies %[1]d", j.Copies)
+	return j.target.SetCopies(ctx, 1)
+}
+
 // blockDirs returns the directories in which new blocks are stored.
 func (v *Volume) blockDirs() (dirs []string) {
+	if v.Copies > 0 {
+		return v.folders()
+	}
 	for entry := range strings.SplitSeq(v.DataDirs, ",") {
 		switch dir, limit, _ := strings.Cut(strings.TrimSpace(entry), "="); {
 		case limit == "ro" || limit == "lost":

@@ -27,6 +27,8 @@ type Target struct {
 	S3          migrate.Store
 	ImportUsers func(context.Context, adminv2.UserImport) (adminv2.UsersImported, error)
 	Management  adminapi.Management
+	// SetCopies changes the number of drives that hold each object.
+	SetCopies func(context.Context, int) error
 	// Log receives a line for each step and problem. Status is called with the current progress.
 	Log    io.Writer
 	Status func(line string)
@@ -168,7 +170,7 @@ func (j *Job) recheck(inv inventory, ran string) ([]string, error) {
 
 func (j *Job) copyAll(ctx context.Context, inv inventory) error {
 	if !j.state.SpaceChecked { // check only once: on a resumed run, the partial copy has used up free space
-		if err := j.checkSpace(inv); err != nil {
+		if err := j.fitCopies(ctx, inv); err != nil {
 			return err
 		}
 		j.state.SpaceChecked = true

@@ -7,10 +7,12 @@
 package takeover
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +20,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
@@ -65,6 +68,8 @@ type Volume struct {
 	// on each disk.
 	DataDirs string
 	Reserve  int64
+	// Copies is the number of drives that hold each object, or 0 if Store has the only metadata.
+	Copies int
 	// MasterKey is MINIO_KMS_SECRET_KEY.
 	MasterKey string
 }
@@ -109,6 +114,9 @@ type state struct {
 	Absent []string `json:"absent,omitempty"`
 	// AgainUsed says that optionAgain has been set at every start since the takeover began.
 	AgainUsed bool `json:"againUsed,omitempty"`
+	// Mirrors are the folders that each hold a copy of this file, and Sequence counts its versions.
+	Mirrors  []string `json:"mirrors,omitempty"`
+	Sequence uint64   `json:"sequence,omitempty"`
 }
 
 const stateFormat = 1
@@ -130,7 +138,30 @@ func readState(store string) (s state, err error) {
 	return s, nil
 }
 
-func (s *state) write(store string) error { return datadir.Write(store, stateFile, s) }
+// write saves the state in the store, and in those of its mirrors that are mounted.
+func (s *state) write(store string) error {
+	s.Sequence++
+	err := datadir.Write(store, stateFile, s)
+	for _, dir := range s.Mirrors {
+		if dir != store && disks.IsMember(dir) {
+			err = errors.Join(err, datadir.Write(dir, stateFile, s))
+		}
+	}
+	return err
+}
+
+// Newest returns the folder with the latest state of the takeover, or else the first.
+func Newest(folders []string) string {
+	rank := func(dir string) uint64 {
+		if s, err := readState(dir); err == nil && s.Phase != "" {
+			return s.Sequence + 2
+		} else if holdsStore(dir) {
+			return 1
+		}
+		return 0
+	}
+	return slices.MaxFunc(folders, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+}
 
 // Buckets lists the buckets that the store has taken over, or is taking over.
 func Buckets(store string) ([]string, error) {
@@ -172,6 +203,12 @@ func Prepare(v Volume) (job *Job, notice string, err error) {
 	}
 	if err != nil {
 		return nil, "", err
+	}
+	if s.Phase != "" && v.Copies > 0 { // the drives may have been moved, replaced or offline
+		s.Mirrors = v.folders()
+		if err := s.write(v.Store); err != nil {
+			slog.Warn("cannot save the state of the takeover on every drive", "error", err)
+		}
 	}
 	present, ran := hasMinIO(v.Drives), lastRun(v.Drives) != s.LastRun
 	switch {
@@ -221,7 +258,7 @@ func (v *Volume) clear(s *state) (notice string, err error) {
 		suffix = "-" + s.Finished.Format("20060102-150405")
 		notice = fmt.Sprintf("The earlier store, with all that clients wrote to it, is now in %s.", v.Store+suffix)
 	}
-	for _, dir := range append(slices.Clone(v.BlockFolders), v.Store) {
+	for _, dir := range v.folders() {
 		if !exists(dir) {
 			continue
 		}
@@ -237,6 +274,8 @@ func (v *Volume) clear(s *state) (notice string, err error) {
 	}
 	return notice, nil
 }
+
+func (v *Volume) folders() []string { return append(slices.Clone(v.BlockFolders), v.Store) }
 
 // open opens the drives, and fails if so many drives are missing that objects cannot even be
 // listed.
@@ -265,11 +304,14 @@ func (j *Job) begin() error {
 	if err = errors.Join(err, drives.Close()); err != nil {
 		return err
 	}
-	if err := j.checkSpace(inventory{}); err != nil {
+	if err := j.checkSpace(inventory{}, 1); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(j.Store, 0o700); err != nil {
 		return fmt.Errorf("data directory: %w", err)
+	}
+	if j.Copies > 0 {
+		j.state.Mirrors = j.folders()
 	}
 	if err := j.state.write(j.Store); err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 // Commands returns the top-level commands of this package.
 func Commands(c *command.CLI) []*cobra.Command {
 	return []*cobra.Command{
-		statusCommand(c), healthCommand(c), statsCommand(c), nodeCommand(c), machineCommand(c), layoutCommand(c), zoneCommand(c),
+		statusCommand(c), healthCommand(c), statsCommand(c), nodeCommand(c), machineCommand(c), diskCommand(c), layoutCommand(c), zoneCommand(c),
 		workerCommand(c), blockCommand(c), repairCommand(c), alertCommand(c),
 	}
 }

@@ -1,0 +1,118 @@
+package disks
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/recovery"
+	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/shared/runtime/process"
+)
+
+// directory describes the content of a path.
+type directory struct {
+	path     string
+	marker   marker
+	manifest *manifest // nil if it is missing or unreadable
+	// used is set if the path has any files of a server, and locked if that server is running.
+	used, locked bool
+	err          error
+}
+
+// inspect reads all paths at once, and writes nothing.
+func inspect(paths ...string) []directory {
+	all := make([]directory, len(paths))
+	var reading sync.WaitGroup
+	for i, path := range paths {
+		reading.Go(func() {
+			d, err := bounded(func() (directory, error) { return readDirectory(path) })
+			d.path, d.err = path, err
+			all[i] = d
+		})
+	}
+	reading.Wait()
+	return all
+}
+
+func readDirectory(path string) (d directory, err error) {
+	if err := readJSON(path, markerFile, &d.marker); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return d, err
+	}
+	if readJSON(path, manifestFile, &d.manifest) != nil {
+		d.manifest = nil // the other disks have a copy
+	}
+	_, err = recovery.Find(path)
+	d.used = err == nil
+	if lock, err := os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR, 0); err == nil {
+		d.locked = errors.Is(osfile.TryLock(lock), osfile.ErrLocked)
+		lock.Close()
+	}
+	return d, nil
+}
+
+// Readable returns the paths that neither hang nor fail.
+func Readable(paths []string) (readable []string) {
+	for _, d := range inspect(paths...) {
+		if d.err == nil {
+			readable = append(readable, d.path)
+		}
+	}
+	return readable
+}
+
+// verify checks the directory's copy of the server's files.
+func (d directory) verify() error {
+	if _, err := control.ReadCopy(filepath.Join(d.path, process.ControlCopy)); err != nil && d.manifest.HasControl {
+		return err
+	}
+	if _, err := datadir.ReadAccess(d.path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// checkMounted refuses a new disk that looks like a bare mount point: an empty directory of the file
+// system on which one of the other disks is mounted.
+func checkMounted(path string, others []string) error {
+	path, device := existingAncestor(path)
+	if entries, err := os.ReadDir(path); err != nil || len(entries) > 0 {
+		return err
+	}
+	if slices.ContainsFunc(others, func(other string) bool { return mountedOn(other, device) }) {
+		return fmt.Errorf("%s is an empty directory, and no disk is mounted there: mount it. To use the directory as it is, first run: touch %s", path, shell.Path(filepath.Join(path, "no-disk")))
+	}
+	return nil
+}
+
+func existingAncestor(path string) (ancestor string, device uint64) {
+	for {
+		if info, err := osfile.Stat(path); err == nil || path == filepath.Dir(path) {
+			return path, info.Device
+		}
+		path = filepath.Dir(path)
+	}
+}
+
+// mountedOn reports whether the file system of path is mounted on a directory of the given device.
+func mountedOn(path string, device uint64) bool {
+	path, own := existingAncestor(path)
+	for above := own; path != filepath.Dir(path); {
+		if path, above = existingAncestor(filepath.Dir(path)); above != own {
+			return above == device
+		}
+	}
+	return false
+}
+
+func within(path, dir string) bool {
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
+}
