@@ -157,7 +157,7 @@ drills: runner build ## disasters: lost folders, old backups, corrupt files (lon
 
 consistency: runner build ## linearizability under faults (long form), then make upgrades; HANGAR_SEED=… and HANGAR_LENGTH=… repeat a run
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=2h \
-		'-run=TestFaults|TestRegressions|TestLeftBehind|TestEventsOfTwoAdmins|TestFence$$|TestDriverDies|SealedUnderFaults|TestAWitnessUnderFaults'
+		'-run=TestFaults|TestRegressions|TestLeftBehind|TestEventsOfTwoAdmins|TestFence$$|TestDriverDies|EncryptionUnderFaults|TestAWitnessUnderFaults'
 	@$(MAKE) --no-print-directory upgrades
 
 # The commits of the releases after 0.1, which tests/upgrade itself names. Release 0.2 has no
@@ -172,7 +172,7 @@ upgrades: runner build ## rolling upgrades under load from every release
 	@$(TEST) tests:./upgrade $(FRESH) -timeout=30m
 	@from() { printf '\033[1m==> Upgrades from %s\033[0m\n' "$${1:0:7}"; HANGAR_TEST_UPGRADE_FROM=$${1:0:7} $(TEST) tests:./upgrade $(FRESH) -timeout=30m "-run=$$2"; }; \
 		set -e; from $(RELEASE_0_2) TestRollingUpgradeKeepsVersions; \
-		for commit in $(RELEASES); do from $$commit 'TestRollingUpgradeKeepsVersions|TestRollingUpgradeTellsEvents'; done
+		for commit in $(RELEASES); do from $$commit 'TestRollingUpgradeKeepsVersions|TestRollingUpgradeDeliversEvents'; done
 
 durability: runner build ## ten thousand objects survive the loss of nodes, zones and disks
 	@HANGAR_LONG=1 $(TEST) tests:./consistency $(FRESH) -timeout=75m -run=TestDurability

@@ -52,13 +52,13 @@ type Config struct {
 	Addr            string `env:"HANGAR_ADMIN_ADDR" envDefault:":3903" desc:"Address of the Admin API"`
 	Token           string `env:"HANGAR_ADMIN_TOKEN" file:"true" desc:"Bearer token that gives access to the whole Admin API"`
 	TLSCert         string `env:"HANGAR_ADMIN_TLS_CERT" desc:"File with the certificate of the Admin API; empty serves plain HTTP"`
-	TLSKey          string `env:"HANGAR_ADMIN_TLS_KEY" desc:"File with the key of that certificate"`
+	TLSKey          string `env:"HANGAR_ADMIN_TLS_KEY" desc:"File with the private key of that certificate"`
 	MetricsToken    string `env:"HANGAR_METRICS_TOKEN" file:"true" desc:"Bearer token for /metrics of the Admin API; empty leaves it open"`
 	S3RootDomain    string `env:"HANGAR_S3_ROOT_DOMAIN" desc:"Domain whose subdomains are buckets, such as .s3.example.org; empty allows path-style requests only"`
-	ACLs            bool   `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Let access control lists, such as public-read, count in all buckets that are made from now on. Set it on gateways and admin processes"`
+	ACLs            bool   `env:"HANGAR_S3_ACLS" envDefault:"false" desc:"Enable access control lists, such as public-read, in new buckets. Set it on gateways and admin processes"`
 	PublicS3        string `env:"HANGAR_CONSOLE_S3_URL" desc:"URL of S3 in the share links and client configurations of the console, such as https://s3.example.org; empty: the host of the console, on a gateway's port"`
-	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Programs that take events or the audit log, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject (also kafka, amqp, mqtt and redis); separated by semicolons or lines. A token or a password may follow the address after a space"`
-	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that keep a copy of buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
+	EventTargets    string `env:"HANGAR_EVENT_TARGETS" file:"true" desc:"Targets for event notifications and the audit log, each as NAME=ADDRESS, such as orders=https://example.org/hook or bus=nats://example.org:4222/subject (also kafka, amqp, mqtt and redis); separated by semicolons or lines. A token or a password may follow the address after a space"`
+	ControlReplicas int    `env:"HANGAR_CONTROL_REPLICAS" envDefault:"0" desc:"Number of NATS servers that replicate buckets, keys and layout: 1, 3 or 5. 0 changes nothing, and means 1 for a new cluster"`
 
 	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 17 for release 1.0. 0 sets no limit"`
 
@@ -70,9 +70,9 @@ type Config struct {
 
 	Alerts alerts.Config
 
-	ZoneLimits allowance.Limits `env:"HANGAR_ZONE_LIMITS" desc:"What background work may use of the lines of zones, such as: attic 5Mbit 01-06=40Mbit; office 50Mbit. It is set whenever the process starts, as hangar zone limit does"`
+	ZoneLimits allowance.Limits `env:"HANGAR_ZONE_LIMITS" desc:"Bandwidth limits for background work by zone, such as: attic 5Mbit 01-06=40Mbit; office 50Mbit. They are applied at each start, as with hangar zone limit"`
 
-	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Time of day, on the clock of the machine, at which the work begins that comes daily or less often, such as scrubs. Disks that nobody uses sleep for the rest of the day. off: at any time"`
+	Window work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Local time of day at which daily and less frequent maintenance starts, such as scrubs, so that idle disks can spin down for the rest of the day. off: at any time"`
 }
 
 // minTokenBytes keeps tokens from being guessed.
@@ -274,7 +274,7 @@ func (s *Service) Run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		// Whoever asks for health first gets an answer that means something.
 		if _, err := s.fleet.list(ctx, nodeapi.Quiet); err != nil {
-			s.deps.Log.WarnContext(ctx, "nodes are not listed yet", "error", err)
+			s.deps.Log.WarnContext(ctx, "cannot list the nodes yet", "error", err)
 		}
 		g.Go("presence", s.fleet.Run)
 		g.Go("limits of zones", s.applyZoneLimits)
@@ -289,7 +289,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil {
 			return errors.Join(err, ln.Close())
 		}
-		g.Defer("what the last day was like", func(context.Context) error { stopDay(); return nil })
+		g.Defer("statistics of the last day", func(context.Context) error { stopDay(); return nil })
 		g.Go("last day", s.day.Run)
 		g.Go("control state", s.watchControlState)
 		g.Go("replication", s.watchReplication)

@@ -8,10 +8,10 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestNodeThatWentBack checks that a node that restarts with stale data is recorded with its
+// TestRolledBackNodeKeepsItsHigherAge checks that a node that restarts with stale data is recorded with its
 // earlier, higher logical clock (nodeapi.Age). A node that was not rolled back, or runs another
 // version of Hangar, is recorded with the clock value that it reports.
-func TestNodeThatWentBack(t *testing.T) {
+func TestRolledBackNodeKeepsItsHigherAge(t *testing.T) {
 	t.Parallel()
 	self, node := object.NewNodeID(), object.NewNodeID()
 	copied := nodeapi.Age(0).Begun()

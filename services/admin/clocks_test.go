@@ -9,7 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-func TestClocksThatDifferFromMost(t *testing.T) {
+func TestClockSkewWarnings(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for _, c := range []struct {

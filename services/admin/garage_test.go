@@ -47,9 +47,9 @@ const (
 	stranger2 = "6a5e0f2c9b1d4e7788c0aa3311de42f05a5e0f2c9b1d4e7788c0aa3311de42f0"
 )
 
-// TestAsGarage checks responses that differ between implementations of this API, and that tools for
+// TestGarageCompatibility checks responses that differ between implementations of this API, and that tools for
 // Garage depend on.
-func TestAsGarage(t *testing.T) {
+func TestGarageCompatibility(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.boot()
@@ -133,9 +133,9 @@ func TestAsGarage(t *testing.T) {
 	}
 }
 
-// TestOnlyWhatGarageHas protects clients that reject a response with fields missing from Garage's
+// TestGarageOnlyFeatures protects clients that reject a response with fields missing from Garage's
 // OpenAPI document.
-func TestOnlyWhatGarageHas(t *testing.T) {
+func TestGarageOnlyFeatures(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.operatedStorage(newOperated("gc"), newOperated("scrub-tranquility"))

@@ -8,9 +8,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestMachinesAreRemovedWhenTheyMayBe: removal is refused for a machine that stores needed data,
+// TestMachineRemovalPreconditions: removal is refused for a machine that stores needed data,
 // for the machine that serves the request, and for an ambiguous name.
-func TestMachinesAreRemovedWhenTheyMayBe(t *testing.T) {
+func TestMachineRemovalPreconditions(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.boot()

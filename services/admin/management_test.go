@@ -59,9 +59,9 @@ func (s managedSite) may(key, bucket, action string) bool {
 
 const reading = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:ListBucket"],"Resource":["arn:aws:s3:::photos"]}]}`
 
-// TestWhoMayManage: only the root user and users that currently have the consoleAdmin policy may
+// TestManagementAuthorization: only the root user and users that currently have the consoleAdmin policy may
 // manage the cluster.
-func TestWhoMayManage(t *testing.T) {
+func TestManagementAuthorization(t *testing.T) {
 	t.Parallel()
 	s := managed(t)
 	s.manage("root", "PUT add-user", "accessKey=app", `{"secretKey":"app-secret","status":"enabled"}`, 200, "")
@@ -211,8 +211,8 @@ func TestBucketsOfUsers(t *testing.T) {
 	}
 }
 
-// TestKeysThatActAsUsers: service accounts are deleted together with their parent user.
-func TestKeysThatActAsUsers(t *testing.T) {
+// TestServiceAccounts: service accounts are deleted together with their parent user.
+func TestServiceAccounts(t *testing.T) {
 	t.Parallel()
 	s := managed(t)
 	s.manage("root", "PUT add-user", "accessKey=app", `{"secretKey":"a-secret"}`, 200, "")

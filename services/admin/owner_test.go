@@ -8,8 +8,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// TestOwner: the configured root user has all permissions, and former root users lose them.
-func TestOwner(t *testing.T) {
+// TestRootUser: the configured root user has all permissions, and former root users lose them.
+func TestRootUser(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.boot()

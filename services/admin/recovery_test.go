@@ -10,10 +10,10 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestJudge checks that exactly one process restores the control state, and only if no process can
+// TestControlStateRecoveryDecision checks that exactly one process restores the control state, and only if no process can
 // have a newer control state. A cluster is created only if no process remembers an existing
 // cluster.
-func TestJudge(t *testing.T) {
+func TestControlStateRecoveryDecision(t *testing.T) {
 	t.Parallel()
 	id := func(b byte) (n object.NodeID) { n[0] = b; return n }
 	knows := func(b byte, service, cluster string, rev catalog.Revision) nodeapi.Starting {

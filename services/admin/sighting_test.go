@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestWhoIsMissed checks that a dead process is detected equally fast whether the processes were
+// TestDeadProcessDetection checks that a dead process is detected equally fast whether the processes were
 // polled frequently or after a long pause.
-func TestWhoIsMissed(t *testing.T) {
+func TestDeadProcessDetection(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		rest time.Duration // from the process's last answer to the next listing
@@ -33,9 +33,9 @@ func TestWhoIsMissed(t *testing.T) {
 	}
 }
 
-// TestPause checks that the live processes are polled frequently while their set changes, and that
+// TestProcessPollInterval checks that the live processes are polled frequently while their set changes, and that
 // polling slows down to once a minute.
-func TestPause(t *testing.T) {
+func TestProcessPollInterval(t *testing.T) {
 	t.Parallel()
 	rest, asked := pollInterval, 0
 	for day := time.Duration(0); day < 24*time.Hour; day += rest {

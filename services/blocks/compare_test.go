@@ -12,9 +12,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// TestReplicasThatAreAlikeAskOnce checks that a comparison round between identical replicas takes
+// TestIdenticalReplicasCompareInOneRequest checks that a comparison round between identical replicas takes
 // one request per peer, however the partitions are distributed.
-func TestReplicasThatAreAlikeAskOnce(t *testing.T) {
+func TestIdenticalReplicasCompareInOneRequest(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 3)
 	ring := everywhere(2, c.ids...)
@@ -56,7 +56,7 @@ func TestReplicasThatAreAlikeAskOnce(t *testing.T) {
 	}
 }
 
-func TestSumsFollowWrites(t *testing.T) {
+func TestDigestsFollowWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, 1)
 	node := c.At(c.ids[0])

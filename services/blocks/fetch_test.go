@@ -11,9 +11,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestFetchesWhatAWriterNames checks that the third zone fetches a block when the writing gateway
+// TestFetchNoticeFetchesBlocks checks that the third zone fetches a block when the writing gateway
 // asks for that, although no object references the block yet.
-func TestFetchesWhatAWriterNames(t *testing.T) {
+func TestFetchNoticeFetchesBlocks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 3)
 	client, err := blockrpc.NewClient(rpctest.Connect(t, c.nats, rpc.Options{}), c.ctl.ring,

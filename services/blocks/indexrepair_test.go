@@ -19,9 +19,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestDamagedIndexIsMended checks that a single node recovers a corrupt index from its segments and
+// TestCorruptIndexIsRepaired checks that a single node recovers a corrupt index from its segments and
 // the metadata, wherever the corruption is.
-func TestDamagedIndexIsMended(t *testing.T) {
+func TestCorruptIndexIsRepaired(t *testing.T) {
 	t.Parallel()
 	nats, ctl, dir := rpctest.NATS(t), newControl(), t.TempDir()
 	id, err := blocks.Identify(dir)

@@ -88,9 +88,9 @@ func (c *cluster) mustHold(all map[object.Hash][]byte, nodes ...object.NodeID) {
 	}
 }
 
-// TestAWitnessStandsIn checks that each acknowledged block is on two nodes, and that the witness
+// TestWitnessSubstitutesForOfflineReplica checks that each acknowledged block is on two nodes, and that the witness
 // node keeps a block only until both full replicas have the block.
-func TestAWitnessStandsIn(t *testing.T) {
+func TestWitnessSubstitutesForOfflineReplica(t *testing.T) {
 	t.Parallel()
 	c, a, b, witness, _ := witnessed(t)
 	before := written(t, c.Client, 20)
@@ -122,10 +122,10 @@ func TestAWitnessStandsIn(t *testing.T) {
 	c.alike(31, a, b)
 }
 
-// TestAKeeperIsReplacedBesideAWitness replaces a lost full replica after the second full replica
+// TestFullReplicaIsReplacedBesideAWitness replaces a lost full replica after the second full replica
 // has missed blocks. The surviving replica and the witness node together have all blocks, but the
 // layout change may finish only once the lost node is declared dead.
-func TestAKeeperIsReplacedBesideAWitness(t *testing.T) {
+func TestFullReplicaIsReplacedBesideAWitness(t *testing.T) {
 	t.Parallel()
 	c, a, b, witness, spare := witnessed(t)
 	before := written(t, c.Client, 10)
@@ -171,9 +171,9 @@ func TestAWitnessIsReplaced(t *testing.T) {
 	c.alike(0, spare)
 }
 
-// TestAWitnessBecomesAKeeperAndBack turns a witness into a full replica and back, while clients
+// TestWitnessPromotionAndDemotion turns a witness into a full replica and back, while clients
 // write.
-func TestAWitnessBecomesAKeeperAndBack(t *testing.T) {
+func TestWitnessPromotionAndDemotion(t *testing.T) {
 	t.Parallel()
 	c, a, b, witness, _ := witnessed(t)
 	before := written(t, c.Client, 20)

@@ -57,9 +57,9 @@ func askAdmin(t *testing.T, gw *Gateway, command string, as aws.Credentials, pre
 	return resp
 }
 
-// TestWhoMayCallMinIOsAdminAPI checks which credentials and signature forms MinIO's admin API
+// TestMinIOAdminAPIAuthorization checks which credentials and signature forms MinIO's admin API
 // accepts.
-func TestWhoMayCallMinIOsAdminAPI(t *testing.T) {
+func TestMinIOAdminAPIAuthorization(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
 	check(t, err)

@@ -192,7 +192,7 @@ func (p *provider) token(t *testing.T, claims map[string]any) string {
 	return text + "." + encode(signature)
 }
 
-func TestTemporaryKeys(t *testing.T) {
+func TestTemporaryCredentials(t *testing.T) {
 	c := newCluster(t)
 	idp := newProvider(t)
 	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar")

@@ -74,9 +74,9 @@ func TestTokensForMinIOsClients(t *testing.T) {
 	}
 }
 
-// TestIdentityProviderThatIsAway checks that an unreachable identity provider yields an error that
+// TestUnreachableIdentityProvider checks that an unreachable identity provider yields an error that
 // SDKs retry, and that an invalid token yields an error that SDKs do not retry.
-func TestIdentityProviderThatIsAway(t *testing.T) {
+func TestUnreachableIdentityProvider(t *testing.T) {
 	c, idp := newCluster(t), newProvider(t)
 	gw := c.serve(t, "HANGAR_OIDC_ISSUER="+idp.URL, "HANGAR_OIDC_CLIENT_ID=hangar")
 	token := idp.token(t, map[string]any{"aud": "hangar", "exp": time.Now().Add(time.Hour).Unix(), "policy": c.key.Name})

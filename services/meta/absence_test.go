@@ -16,9 +16,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestMarkersFromTheFuture checks that tombstones written with a clock in the future are collected
+// TestTombstonesFromTheFuture checks that tombstones written with a clock in the future are collected
 // normally, and that a client with the correct time can write the same rows right afterwards.
-func TestMarkersFromTheFuture(t *testing.T) {
+func TestTombstonesFromTheFuture(t *testing.T) {
 	t.Parallel()
 	nats := rpctest.NATS(t)
 	cfg := settings(t, t.TempDir())
@@ -53,9 +53,9 @@ func TestMarkersFromTheFuture(t *testing.T) {
 	}
 }
 
-// TestAbsenceIsSaid checks that, while a node is offline, the other nodes warn that they cannot
+// TestAbsentNodeIsReported checks that, while a node is offline, the other nodes warn that they cannot
 // collect tombstones.
-func TestAbsenceIsSaid(t *testing.T) {
+func TestAbsentNodeIsReported(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t, time.Second)
 	if err := c.running[2].stop(); err != nil {

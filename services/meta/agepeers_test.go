@@ -16,10 +16,10 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestOldNodeEndsWhenAnotherRemembers starts a rolled-back node alone, with a control state that
+// TestRolledBackNodeExitsWhenAPeerDetectsIt starts a rolled-back node alone, with a control state that
 // records no age counters. A second node remembers a higher age counter for the rolled-back node,
 // and must not serve until the rolled-back node has stopped serving.
-func TestOldNodeEndsWhenAnotherRemembers(t *testing.T) {
+func TestRolledBackNodeExitsWhenAPeerDetectsIt(t *testing.T) {
 	t.Parallel()
 	nats, c := rpctest.NATS(t), newControl()
 	var nodes []object.NodeID

@@ -15,9 +15,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestPast checks that a node refuses to start only if it is in the layout and the age counter in
+// TestRolledBackNodeRefusesToStart checks that a node refuses to start only if it is in the layout and the age counter in
 // the control state proves that its rows were rolled back.
-func TestPast(t *testing.T) {
+func TestRolledBackNodeRefusesToStart(t *testing.T) {
 	t.Parallel()
 	node, other := object.NewNodeID(), object.NewNodeID()
 	for _, c := range []struct {
@@ -124,10 +124,10 @@ func run(steps int) nodeapi.Age {
 	return a
 }
 
-// TestPastThatWasNotKnown starts a node with rows and a control state that were rolled back
+// TestRollbackDetectedAfterStart starts a node with rows and a control state that were rolled back
 // together. The node must exit as soon as it learns of a higher age counter, but not when it
 // receives its current or its initial counter.
-func TestPastThatWasNotKnown(t *testing.T) {
+func TestRollbackDetectedAfterStart(t *testing.T) {
 	t.Parallel()
 	p := &ageTracker{folder: t.TempDir(), startAge: run(3), memory: rollback.New(object.NewNodeID(), run(3), nil)}
 	for _, c := range []struct {

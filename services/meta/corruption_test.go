@@ -60,9 +60,9 @@ func fillRows(t *testing.T, rows metaapi.Rows, n int) (want func(i int) string) 
 	return want
 }
 
-// TestDamagedNodeIsMended corrupts a table file on each of three nodes in turn. A lost row must
+// TestCorruptNodeIsRepaired corrupts a table file on each of three nodes in turn. A lost row must
 // never read as absent, and must be restored from the other nodes.
-func TestDamagedNodeIsMended(t *testing.T) {
+func TestCorruptNodeIsRepaired(t *testing.T) {
 	t.Parallel()
 	const n = 600
 	c := newTrio(t, time.Hour)

@@ -86,7 +86,7 @@ func (c commands) Dev(ctx context.Context, o cli.DevOptions) error {
 type brokerConfig struct {
 	Token   string `env:"HANGAR_NATS_TOKEN" file:"true" desc:"Token that clients must present"`
 	TLSCert string `env:"HANGAR_NATS_CERT" desc:"File with the server's certificate; turns on TLS"`
-	TLSKey  string `env:"HANGAR_NATS_KEY" desc:"File with the key of that certificate"`
+	TLSKey  string `env:"HANGAR_NATS_KEY" desc:"File with the private key of that certificate"`
 	TLSCA   string `env:"HANGAR_NATS_CA" desc:"File with CA certificates; clients must present a certificate signed by one of them"`
 	Users   string `env:"HANGAR_NATS_USERS" desc:"File with users and their permissions, in the format of a NATS server's configuration: see hangar init"`
 

@@ -22,9 +22,9 @@ func TestEndpointsUnderTheACMEDomain(t *testing.T) {
 	}
 }
 
-// TestWhoListensWhere: a server with a new data directory listens on loopback, a server with an old
+// TestListenAddresses: a server with a new data directory listens on loopback, a server with an old
 // data directory keeps its addresses, and explicit settings always win.
-func TestWhoListensWhere(t *testing.T) {
+func TestListenAddresses(t *testing.T) {
 	for name, c := range map[string]struct {
 		before *datadir.Access
 		env    []string

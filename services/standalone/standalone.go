@@ -58,7 +58,7 @@ type Config struct {
 	DiskCopies int      `env:"HANGAR_DISK_COPIES" envDefault:"0" desc:"Number of those disks that hold each object: 1, 2 or 3. 0 changes nothing, and means 2 for a new store"`
 
 	Region      string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
-	Consistency catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency of a new cluster: consistent; degraded (reads take the first answer); dangerous (writes, too, wait for one copy only)"`
+	Consistency catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency mode of a new cluster: consistent; degraded (reads need only one replica); dangerous (reads and writes need only one replica)"`
 	Zone        string              `env:"HANGAR_ZONE" envDefault:"local" desc:"Zone of this server in a new cluster"`
 	AccessKey   string              `env:"HANGAR_DEFAULT_ACCESS_KEY" desc:"Access key to create if it does not exist; empty: the first start creates one with a random id"`
 	SecretKey   string              `env:"HANGAR_DEFAULT_SECRET_KEY" file:"true" desc:"Secret key for HANGAR_DEFAULT_ACCESS_KEY. A change takes effect at the next start, unless the key has been rotated"`

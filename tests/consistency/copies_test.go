@@ -21,10 +21,10 @@ func bornWith(copies int) map[string][]string {
 	return map[string][]string{fleet.Admin: {fmt.Sprintf("HANGAR_REPLICATION_FACTOR=%d", copies), "HANGAR_PARTITION_BITS=4"}}
 }
 
-// TestCopiesUnderFaults changes the replication factor from 1 to 3, 2 and 1 while clients write.
+// TestReplicationFactorChangeUnderFaults changes the replication factor from 1 to 3, 2 and 1 while clients write.
 // One change is aborted, and during each other change a node or the admin process is killed. The
 // clients' history must stay consistent.
-func TestCopiesUnderFaults(t *testing.T) {
+func TestReplicationFactorChangeUnderFaults(t *testing.T) {
 	t.Parallel()
 	s := seed(t)
 	t.Logf("seed %d", s)
@@ -87,9 +87,9 @@ func TestCopiesUnderFaults(t *testing.T) {
 	}
 }
 
-// TestCopiesAreUnnoticed changes a healthy cluster's replication factor from 1 to 2 and back. No
+// TestReplicationFactorChangeIsTransparent changes a healthy cluster's replication factor from 1 to 2 and back. No
 // request may fail.
-func TestCopiesAreUnnoticed(t *testing.T) {
+func TestReplicationFactorChangeIsTransparent(t *testing.T) {
 	t.Parallel()
 	ctx := harness.Context(t)
 	c, err := Start(t, Shape{Meta: 2, Blocks: 2, Gateways: 2, Bin: bin(t), Env: bornWith(1)})
@@ -118,9 +118,9 @@ func TestCopiesAreUnnoticed(t *testing.T) {
 	}
 }
 
-// TestTwoCopiesOutliveOne permanently loses one of two machines, so that no quorum remains. The
+// TestTwoReplicasSurviveOneLoss permanently loses one of two machines, so that no quorum remains. The
 // surviving machine continues alone, and a third machine then replaces the lost machine.
-func TestTwoCopiesOutliveOne(t *testing.T) {
+func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 	t.Parallel()
 	ctx := harness.Context(t)
 	c, err := Start(t, Shape{Meta: 2, Blocks: 2, Gateways: 1, Bin: bin(t), Env: bornWith(2)})

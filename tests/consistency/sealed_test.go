@@ -47,9 +47,9 @@ func endure(t *testing.T, r Run, length time.Duration) {
 	}
 }
 
-// TestSealedUnderFaults is like TestFaults, in a cluster that has encryption at rest from the
+// TestEncryptionUnderFaults is like TestFaults, in a cluster that has encryption at rest from the
 // start.
-func TestSealedUnderFaults(t *testing.T) {
+func TestEncryptionUnderFaults(t *testing.T) {
 	t.Parallel()
 	file, env := keyFile(t)
 	addRootKey(t, file)
@@ -61,9 +61,9 @@ func TestSealedUnderFaults(t *testing.T) {
 	endure(t, Run{Cluster: c, Plan: plan.New(seed(t), length, nemesis.Kinds(c, true)), Load: Usual}, length)
 }
 
-// TestOldDataIsSealedUnderFaults adds a root key to a cluster under load, and kills processes while
+// TestOldDataEncryptionUnderFaults adds a root key to a cluster under load, and kills processes while
 // the existing data is being encrypted.
-func TestOldDataIsSealedUnderFaults(t *testing.T) {
+func TestOldDataEncryptionUnderFaults(t *testing.T) {
 	t.Parallel()
 	if !harness.IsLong() {
 		t.Skip("part of the long form: the sealing gives way to the clients, and takes minutes")

@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
-// TestSplitIsUnnoticed splits a healthy cluster from 256 into 4,096 partitions. No request may
+// TestSplitIsTransparent splits a healthy cluster from 256 into 4,096 partitions. No request may
 // fail.
-func TestSplitIsUnnoticed(t *testing.T) {
+func TestSplitIsTransparent(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
 	ctx := harness.Context(t)

@@ -62,9 +62,9 @@ func adminOfYesterday(t *testing.T, late []string) *cluster {
 	return c
 }
 
-// TestLateNodesKnowBetter checks that the newest control state is recovered even if the rolled-back
+// TestNewestControlStateIsRecoveredFromLateNodes checks that the newest control state is recovered even if the rolled-back
 // admin process starts before every node that has a newer copy.
-func TestLateNodesKnowBetter(t *testing.T) {
+func TestNewestControlStateIsRecoveredFromLateNodes(t *testing.T) {
 	t.Parallel()
 	adminOfYesterday(t, []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2", "blocks-3", "gateway-1"})
 }

@@ -24,12 +24,12 @@ type machines struct {
 	snapshots string
 }
 
-// TestMachinesOfDifferentTimes restores a machine from an old snapshot after the other machines
+// TestMachinesRestoredToDifferentTimes restores a machine from an old snapshot after the other machines
 // have collected the tombstones of deleted objects. In the first scenario all machines restart, and
 // the restored machine, which also runs NATS and the admin process, starts first. HANGAR_LONG adds
 // two scenarios: one machine is restored while the others run, and two machines are restored to
 // different times.
-func TestMachinesOfDifferentTimes(t *testing.T) {
+func TestMachinesRestoredToDifferentTimes(t *testing.T) {
 	t.Parallel()
 	f, err := consistency.Start(t, consistency.Shape{
 		Meta: 3, Blocks: 3, Gateways: 1, Bin: filepath.Dir(harness.Bin(t, "hangar")),

@@ -246,8 +246,8 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 	must(t, logTo(""))
 }
 
-// TestConsoleOfLogs checks the console's usage, audit log and events pages.
-func TestConsoleOfLogs(t *testing.T) {
+// TestConsoleShowsLogs checks the console's usage, audit log and events pages.
+func TestConsoleShowsLogs(t *testing.T) {
 	t.Parallel()
 	s := harness.Start(t, "HANGAR_EVENT_TARGETS=orders=http://"+harness.FreeAddr(t))
 	ctx, c := harness.Context(t), harness.SDK(s.S3)

@@ -116,9 +116,9 @@ func (p page) press(text string) {
 	}
 }
 
-// TestConsoleBringsFilesBack uses the console to restore a deleted file, and then an older version
+// TestConsoleRestoresFiles uses the console to restore a deleted file, and then an older version
 // of that file.
-func TestConsoleBringsFilesBack(t *testing.T) {
+func TestConsoleRestoresFiles(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	bucket, c, key := newBucket(t, s), harness.SDK(s.S3), "letters/a b.txt"
@@ -161,9 +161,9 @@ func TestConsoleBringsFilesBack(t *testing.T) {
 	is("first")
 }
 
-// TestConsoleGoesOn checks that the console resumes a multipart upload after the page was closed,
+// TestConsoleResumesUploads checks that the console resumes a multipart upload after the page was closed,
 // without resending the uploaded parts.
-func TestConsoleGoesOn(t *testing.T) {
+func TestConsoleResumesUploads(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	bucket, c, key := newBucket(t, s), harness.SDK(s.S3), "film"
@@ -190,9 +190,9 @@ func TestConsoleGoesOn(t *testing.T) {
 	}
 }
 
-// TestConsoleKeepsOthersOut checks that the console's session cookie is useless to other pages, and
+// TestConsoleRefusesUnauthorizedRequests checks that the console's session cookie is useless to other pages, and
 // to any request without the console's own header.
-func TestConsoleKeepsOthersOut(t *testing.T) {
+func TestConsoleRefusesUnauthorizedRequests(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	login := func(body string) *http.Response {

@@ -2,9 +2,9 @@ package e2e
 
 import "testing"
 
-// TestConsoleSaysWhatWouldBeSafer checks the console's redundancy advice for a single server, and
+// TestConsoleRedundancyAdvice checks the console's redundancy advice for a single server, and
 // the capacity planner's advice for two machines.
-func TestConsoleSaysWhatWouldBeSafer(t *testing.T) {
+func TestConsoleRedundancyAdvice(t *testing.T) {
 	t.Parallel()
 	p := openConsole(t, sharedServer(t))
 	p.shows("One copy on one machine: a dead disk loses data. A second machine would")

@@ -102,9 +102,9 @@ func (h *home) s3() *s3.Client {
 	return harness.SDK("http://127.0.0.1:3900", func(o *s3.Options) { o.HTTPClient = &http.Client{Transport: h.Transport()} })
 }
 
-// TestHomesByOneLineEach forms a cluster of two and then three machines, with one command on each
+// TestMachinesJoinByInvitation forms a cluster of two and then three machines, with one command on each
 // machine. The first machine is then removed.
-func TestHomesByOneLineEach(t *testing.T) {
+func TestMachinesJoinByInvitation(t *testing.T) {
 	t.Parallel()
 	net := netns.New(t)
 	a, b, c := newHome(t, net, "a"), newHome(t, net, "b"), newHome(t, net, "c")
@@ -346,10 +346,10 @@ func (h *home) leaves(other *home) {
 	}
 }
 
-// TestTheOtherOfTwoGoesOn loses the machine that hosts the control state (buckets, keys and layout)
+// TestSurvivorOfTwoMachinesContinues loses the machine that hosts the control state (buckets, keys and layout)
 // while the second machine is switched off. The second machine must restore the control state and
 // continue alone.
-func TestTheOtherOfTwoGoesOn(t *testing.T) {
+func TestSurvivorOfTwoMachinesContinues(t *testing.T) {
 	t.Parallel()
 	net := netns.New(t)
 	a, b := newHome(t, net, "a"), newHome(t, net, "b")

@@ -159,9 +159,9 @@ func inFront(t *testing.T, of string, pass func(*http.Request) bool) (at string)
 	return s.URL
 }
 
-// TestImportGoesOn checks that a resumed import of a multipart object sends only the missing parts,
+// TestImportResumes checks that a resumed import of a multipart object sends only the missing parts,
 // and that --overwrite and --delete make the target match the source.
-func TestImportGoesOn(t *testing.T) {
+func TestImportResumes(t *testing.T) {
 	t.Parallel()
 	from, to := sharedServer(t), harness.Start(t)
 	ctx, bucket := harness.Context(t), newBucket(t, from)
@@ -221,9 +221,9 @@ func TestImportGoesOn(t *testing.T) {
 	}
 }
 
-// TestImportKeepsWhatIsWrittenMeanwhile checks that an import does not overwrite a concurrent write
+// TestImportKeepsConcurrentWrites checks that an import does not overwrite a concurrent write
 // to the target, even in a bucket that the import created.
-func TestImportKeepsWhatIsWrittenMeanwhile(t *testing.T) {
+func TestImportKeepsConcurrentWrites(t *testing.T) {
 	t.Parallel()
 	from, to := sharedServer(t), harness.Start(t)
 	ctx, bucket, key := harness.Context(t), newBucket(t, from), "k"

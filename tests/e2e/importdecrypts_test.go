@@ -13,9 +13,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestImportSaysWhatItDecrypts copies small, large and multipart objects from an encrypted store
+// TestImportReportsDecryptedObjects copies small, large and multipart objects from an encrypted store
 // into an unencrypted store, and into another encrypted store.
-func TestImportSaysWhatItDecrypts(t *testing.T) {
+func TestImportReportsDecryptedObjects(t *testing.T) {
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "seal.key")
 	harness.Command(t, nil, harness.Bin(t, "hangar"), "seal", "key", "new", key)

@@ -82,9 +82,9 @@ func TestImportSmall(t *testing.T) {
 	}
 }
 
-// TestImportHidesWhatIsSaidUnasked checks that net/http's "Unsolicited response" log line does not
+// TestImportHidesUnsolicitedResponseLogs checks that net/http's "Unsolicited response" log line does not
 // appear in the progress output.
-func TestImportHidesWhatIsSaidUnasked(t *testing.T) {
+func TestImportHidesUnsolicitedResponseLogs(t *testing.T) {
 	t.Parallel()
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, err := http.NewResponseController(w).Hijack()
@@ -103,8 +103,8 @@ func TestImportHidesWhatIsSaidUnasked(t *testing.T) {
 	}
 }
 
-// TestImportSaysWhatIsWrong checks the error messages and exit codes for invalid arguments.
-func TestImportSaysWhatIsWrong(t *testing.T) {
+// TestImportErrorMessages checks the error messages and exit codes for invalid arguments.
+func TestImportErrorMessages(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	const failed, usage = 1, 2

@@ -108,10 +108,10 @@ func TestImportAsksForVersions(t *testing.T) {
 	}
 }
 
-// TestImportAsksForWhatIsHidden covers sources that omit the tagging and Object Lock headers when
+// TestImportDetectsHiddenTagsAndLocks covers sources that omit the tagging and Object Lock headers when
 // the access key may not read them. The import must report such an object as failed, instead of
 // copying the object without its tags or legal hold.
-func TestImportAsksForWhatIsHidden(t *testing.T) {
+func TestImportDetectsHiddenTagsAndLocks(t *testing.T) {
 	t.Parallel()
 	from, to := sharedServer(t), harness.Start(t)
 	ctx, bucket := harness.Context(t), newBucket(t, from)

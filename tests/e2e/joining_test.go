@@ -153,10 +153,10 @@ func (h *home) joinByName(by *home) {
 	h.await("Ctrl-C stops it.")
 }
 
-// TestAMachineIsCarried copies the data to a second machine on the local network, and then restarts
+// TestMachineIsRelocated copies the data to a second machine on the local network, and then restarts
 // that machine at another site behind NAT. The first machine then changes its address too, and is
 // found through HANGAR_CLUSTER_PEERS.
-func TestAMachineIsCarried(t *testing.T) {
+func TestMachineIsRelocated(t *testing.T) {
 	t.Parallel()
 	net, ctx := netns.New(t), harness.Context(t)
 	a, b, all := newHome(t, net, "a"), newHome(t, net, "b"), stored{}

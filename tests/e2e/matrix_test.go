@@ -12,9 +12,9 @@ import (
 // rights are a key's permissions on a bucket.
 type rights struct{ Read, Write, Owner bool }
 
-// TestWhoMayDoWhat sends each operation with each combination of permissions. An allowed request
+// TestAuthorizationMatrix sends each operation with each combination of permissions. An allowed request
 // may fail because its resource does not exist, but not with 403.
-func TestWhoMayDoWhat(t *testing.T) {
+func TestAuthorizationMatrix(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	bucket := newBucket(t, s)
@@ -70,10 +70,10 @@ func TestWhoMayDoWhat(t *testing.T) {
 	request(t, s, "GET", "/"+bucket+"/kept", "").want(t, "in the end", http.StatusOK, "")
 }
 
-// TestDeniedHoweverItIsAskedFor gives an access key all permissions and a policy that denies one
+// TestDenyCoversEquivalentRequests gives an access key all permissions and a policy that denies one
 // action. The denial must hold for every alias of the bucket and every request that performs the
 // action.
-func TestDeniedHoweverItIsAskedFor(t *testing.T) {
+func TestDenyCoversEquivalentRequests(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	bucket := newBucket(t, s)

@@ -15,9 +15,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestInMinIOsPlace starts Hangar like a Compose file written for MinIO: under the name minio, with
+// TestMinIODropInReplacement starts Hangar like a Compose file written for MinIO: under the name minio, with
 // MinIO's flags and variables, on a directory with one subdirectory per bucket.
-func TestInMinIOsPlace(t *testing.T) {
+func TestMinIODropInReplacement(t *testing.T) {
 	t.Parallel()
 	ctx, dir, home := harness.Context(t), t.TempDir(), t.TempDir()
 	must(t, os.Mkdir(filepath.Join(dir, "photos"), 0o755))

@@ -37,9 +37,9 @@ func evaluate[T any](p page, script string) T {
 	return got
 }
 
-// TestPageWithLinksAndForms checks that a browser can use the presigned URLs and POST forms that
+// TestPageWithPresignedURLsAndForms checks that a browser can use the presigned URLs and POST forms that
 // the AWS SDK for JavaScript creates with its defaults.
-func TestPageWithLinksAndForms(t *testing.T) {
+func TestPageWithPresignedURLsAndForms(t *testing.T) {
 	t.Parallel()
 	s := sharedServer(t)
 	bucket := newBucket(t, s)

@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestChangedSecretIsTaken restarts a store with a new secret for its default key. For `hangar
-// minio server` see TestInMinIOsPlace.
-func TestChangedSecretIsTaken(t *testing.T) {
+// TestChangedSecretTakesEffect restarts a store with a new secret for its default key. For `hangar
+// minio server` see TestMinIODropInReplacement.
+func TestChangedSecretTakesEffect(t *testing.T) {
 	t.Parallel()
 	changed := strings.Repeat("c", 64)
 	for name, start := range map[string]func(t *testing.T, dir, secret string) (endpoint string, stop func()){

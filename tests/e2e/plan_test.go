@@ -28,9 +28,9 @@ type laidOut struct {
 	Change        any
 }
 
-// TestClustersHoldWhatWasPlanned checks that a real cluster's capacity is within 2 % of the
+// TestCapacityMatchesThePlan checks that a real cluster's capacity is within 2 % of the
 // prediction of `hangar plan`.
-func TestClustersHoldWhatWasPlanned(t *testing.T) {
+func TestCapacityMatchesThePlan(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, "--meta", "3", "--blocks", "4", "--gateways", "1")
 	ctx := harness.Context(t)

@@ -61,8 +61,8 @@ func (h holder) session(t *testing.T, s *harness.Server) (made holder, ends time
 	return holder{madeKey{c.AccessKeyID, c.SecretAccessKey}, c.SessionToken}, c.Expiration
 }
 
-// TestRenewedKey rotates a key's secret while clients use it, as described in docs/access.md.
-func TestRenewedKey(t *testing.T) {
+// TestRotatedKey rotates a key's secret while clients use it, as described in docs/access.md.
+func TestRotatedKey(t *testing.T) {
 	t.Parallel()
 	s, ctx := sharedServer(t), t.Context()
 	bucket := newBucket(t, s)

@@ -12,9 +12,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestFetchGoesByArrival writes an object with an old modification time after the backup, as an import
+// TestFetchOrdersByArrival writes an object with an old modification time after the backup, as an import
 // does. A fetch must bring it back from each kind of target, but not a version that was deleted earlier.
-func TestFetchGoesByArrival(t *testing.T) {
+func TestFetchOrdersByArrival(t *testing.T) {
 	t.Parallel()
 	old, target, location := harness.Start(t), harness.Start(t), t.TempDir()
 	var sources []*side

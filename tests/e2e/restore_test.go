@@ -16,9 +16,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestRestoreMendsALostDisk removes a server's block disk but keeps its metadata. The restore must
+// TestRestoreRepairsALostDisk removes a server's block disk but keeps its metadata. The restore must
 // copy the blocks back, although the rows already match the backup.
-func TestRestoreMendsALostDisk(t *testing.T) {
+func TestRestoreRepairsALostDisk(t *testing.T) {
 	t.Parallel()
 	ctx, disk, spare, place := harness.Context(t), t.TempDir(), t.TempDir(), t.TempDir()
 	s := harness.Start(t, "HANGAR_BLOCKS_DATA_DIRS="+disk)

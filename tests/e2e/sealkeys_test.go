@@ -164,9 +164,9 @@ func TestAllRootKeysAreLost(t *testing.T) {
 	}
 }
 
-// TestRulesSeeSealedTags checks that lifecycle rules match object tags that the metadata nodes
+// TestRulesMatchEncryptedTags checks that lifecycle rules match object tags that the metadata nodes
 // store in encrypted form.
-func TestRulesSeeSealedTags(t *testing.T) {
+func TestRulesMatchEncryptedTags(t *testing.T) {
 	t.Parallel()
 	s, ctx := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t)), harness.Context(t)
 	c, bucket, env := harness.SDK(s.S3), aws.String(harness.Bucket), s.Env

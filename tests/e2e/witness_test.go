@@ -117,9 +117,9 @@ func (h *home) disk(size string) {
 // eager is a setting that makes a witness node check every second for blocks that it can delete.
 var eager = []string{"HANGAR_BLOCKS_REPAIR_INTERVAL=1s"}
 
-// TestTwoHomesAndAWitness partitions one of two sites while reads and writes continue. The other
+// TestTwoSitesAndAWitness partitions one of two sites while reads and writes continue. The other
 // site is then destroyed before the partitioned site has caught up, and no object may be lost.
-func TestTwoHomesAndAWitness(t *testing.T) {
+func TestTwoSitesAndAWitness(t *testing.T) {
 	t.Parallel()
 	net, ctx := netns.New(t), harness.Context(t)
 	a, b, w, all := twoHomes(ctx, t, net)

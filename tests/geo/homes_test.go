@@ -152,9 +152,9 @@ func noise(seed, size int) string {
 	return string(b)
 }
 
-// TestJoinedHomes checks the claims of docs/operations/geo.md on a cluster of three joined
+// TestJoinedSites checks the claims of docs/operations/geo.md on a cluster of three joined
 // machines.
-func TestJoinedHomes(t *testing.T) {
+func TestJoinedSites(t *testing.T) {
 	t.Parallel()
 	h := joinHomes(t)
 	t.Run("items cross a slow line once", func(t *testing.T) { itemsCrossOnce(t, h) })

@@ -39,7 +39,7 @@ func within(path string, folders []string) bool {
 // ofTheEdge matches string literals that are names of S3 headers or XML elements.
 var ofTheEdge = regexp.MustCompile(`(?i:x-amz-)|^"(If-[A-Z]|([A-Z][a-z0-9]+){2,}"$|(Key|ETag|Condition)"$)`)
 
-func TestUseCasesKnowNoEdge(t *testing.T) {
+func TestUseCasesDoNotDependOnHTTP(t *testing.T) {
 	seen := 0
 	for _, p := range load(t) {
 		if !within(p.dir, useCases) {
@@ -78,7 +78,7 @@ func checkLiterals(t *testing.T, file string) {
 	})
 }
 
-func TestTheWallsBite(t *testing.T) {
+func TestLayerViolationsAreDetected(t *testing.T) {
 	for literal, want := range map[string]bool{
 		`"UploadId"`: true, `"Key"`: true, `"If-Match"`: true, `"the 'x-amz-mp-object-size' is wrong"`: true,
 		`"no such key"`: false, `"Range specified is not valid"`: false,

@@ -11,9 +11,9 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-// TestWhatWasStoredGetsCopies opens a data directory of the first release, adds nodes to raise the
+// TestReleasedDataCanBeReplicated opens a data directory of the first release, adds nodes to raise the
 // replication factor to 2, and removes the nodes again. All data must be intact after each change.
-func TestWhatWasStoredGetsCopies(t *testing.T) {
+func TestReleasedDataCanBeReplicated(t *testing.T) {
 	t.Parallel()
 	var want said
 	b, err := os.ReadFile(told)

@@ -147,10 +147,10 @@ func TestRollingUpgradeKeepsVersions(t *testing.T) {
 	}})
 }
 
-// TestRollingUpgradeTellsEvents checks that event targets receive every write in order while all
+// TestRollingUpgradeDeliversEvents checks that event targets receive every write in order while all
 // processes of three zones are upgraded, including their NATS servers. HANGAR_TEST_UPGRADE_FROM
 // must name a commit that has event notifications.
-func TestRollingUpgradeTellsEvents(t *testing.T) {
+func TestRollingUpgradeDeliversEvents(t *testing.T) {
 	t.Parallel()
 	from := os.Getenv("HANGAR_TEST_UPGRADE_FROM")
 	if from == "" {

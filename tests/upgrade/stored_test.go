@@ -35,9 +35,9 @@ type said struct {
 	Load map[string]int `json:"load"`
 }
 
-// TestWhatWasStoredOpens checks that a data directory left by a killed server of the first release
+// TestReleasedDataOpens checks that a data directory left by a killed server of the first release
 // opens with all its data, on the first start and again on the second.
-func TestWhatWasStoredOpens(t *testing.T) {
+func TestReleasedDataOpens(t *testing.T) {
 	t.Parallel()
 	var want said
 	b, err := os.ReadFile(told)
@@ -133,7 +133,7 @@ func (s *store) goOn(ctx context.Context) {
 	}
 }
 
-// TestMakeStored regenerates the testdata of TestWhatWasStoredOpens with the first release's
+// TestMakeStored regenerates the testdata of TestReleasedDataOpens with the first release's
 // binary, if HANGAR_TEST_MAKE_STORED is set.
 func TestMakeStored(t *testing.T) {
 	t.Parallel()

@@ -27,9 +27,9 @@ func allow(t *testing.T, actions string) *policy.Document {
 	return d
 }
 
-// TestPoliciesThatGiveAll: only an attached MinIO policy can grant the permissions of a bucket's
+// TestPoliciesThatGrantFullAccess: only an attached MinIO policy can grant the permissions of a bucket's
 // owner.
-func TestPoliciesThatGiveAll(t *testing.T) {
+func TestPoliciesThatGrantFullAccess(t *testing.T) {
 	b := &catalog.Bucket{ID: object.NewBucketID()}
 	ask := &Ask{Bucket: "photos", Need: Own, Action: "s3:PutBucketPolicy"}
 	for _, joined := range []bool{false, true} {
@@ -45,9 +45,9 @@ func TestPoliciesThatGiveAll(t *testing.T) {
 	}
 }
 
-// TestChildren checks that a derived access key has its parent key's permissions, restricted by the
+// TestDerivedKeysInheritPermissions checks that a derived access key has its parent key's permissions, restricted by the
 // derived key's policy, as long as both keys exist unchanged.
-func TestChildren(t *testing.T) {
+func TestDerivedKeysInheritPermissions(t *testing.T) {
 	b := &catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"app": catalog.AllPermissions}}
 	now := time.Now()
 	child := catalog.Key{ID: "ci", Secret: "s", Parent: "app", Policy: allow(t, `"s3:GetObject"`)}

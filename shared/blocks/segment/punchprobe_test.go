@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestTryGiving runs the hole punching probe on real file systems. It needs permission to mount.
-func TestTryGiving(t *testing.T) {
+// TestHolePunchingProbe runs the hole punching probe on real file systems. It needs permission to mount.
+func TestHolePunchingProbe(t *testing.T) {
 	for name, gives := range map[string]bool{"ext4": true, "xfs": true, "btrfs": false} {
 		t.Run(name, func(t *testing.T) {
 			dir := mounted(t, name)

@@ -84,7 +84,7 @@ var sizes = []int64{2e9, 8e9, 64e9, 500e9, 4e12, 20e12}
 
 // On a full disk, deletions in any pattern free space, with bounded write amplification. A reserve
 // of one segment is enough.
-func TestRoomReturns(t *testing.T) {
+func TestDeletionsFreeSpaceOnAFullDisk(t *testing.T) {
 	patterns := map[string]func(i int) float64{
 		"2 % everywhere":      func(int) float64 { return 0.02 },
 		"a third everywhere":  func(int) float64 { return 1. / 3 },
@@ -121,7 +121,7 @@ func TestRoomReturns(t *testing.T) {
 
 // A disk keeps accepting writes while its objects are overwritten indefinitely, with bounded write
 // amplification.
-func TestReplacingForEver(t *testing.T) {
+func TestEndlessOverwritesDoNotFillTheDisk(t *testing.T) {
 	for _, size := range sizes {
 		d := fill(size)
 		for i := range d.segments { // a fifth of the disk is free at first
@@ -151,7 +151,7 @@ func TestReplacingForEver(t *testing.T) {
 }
 
 // The compaction threshold never falls as free space grows.
-func TestDeadShareGrowsWithRoom(t *testing.T) {
+func TestCompactionThresholdGrowsWithFreeSpace(t *testing.T) {
 	for _, size := range sizes {
 		last := 0.
 		for i := range int64(201) {

@@ -76,9 +76,9 @@ func TestRescue(t *testing.T) {
 	}
 }
 
-// TestRescueAsksOnce checks that Rescue skips the files while the directory is unchanged, and does
+// TestRescueSkipsAnUnchangedDirectory checks that Rescue skips the files while the directory is unchanged, and does
 // not restore a segment that the log itself has removed.
-func TestRescueAsksOnce(t *testing.T) {
+func TestRescueSkipsAnUnchangedDirectory(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs Unix: it replaces open files and removes their directory")
 	}

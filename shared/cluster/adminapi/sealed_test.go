@@ -31,7 +31,7 @@ func (l *tappedLink) Call(ctx context.Context, _ rpc.Target, m rpc.Message) (rpc
 	return answer, err
 }
 
-func TestSealedRequests(t *testing.T) {
+func TestEncryptedRequests(t *testing.T) {
 	root := sealkey.New()
 	lines := []sealkey.Line{{ID: root.ID(), Key: &root}}
 	keyring, err := sealkey.Open(lines, nil).Change(time.Now(), func(d *sealkey.Draft) error { return d.Begin(false) })

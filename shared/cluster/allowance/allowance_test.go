@@ -59,8 +59,8 @@ func TestWhatIsRefused(t *testing.T) {
 	}
 }
 
-// TestLeft checks that time estimates take the scheduled limits into account.
-func TestLeft(t *testing.T) {
+// TestTimeEstimateFollowsTheSchedule checks that time estimates take the scheduled limits into account.
+func TestTimeEstimateFollowsTheSchedule(t *testing.T) {
 	night := Line{Send: Rate{BitsPerSecond: bits(5e6), Hours: []Hours{{From: 60, To: 360, BitsPerSecond: bits(40e6)}}}}
 	evening := time.Date(2027, 1, 15, 23, 0, 0, 0, time.UTC)
 	for _, c := range []struct {

@@ -122,9 +122,9 @@ func TestRates(t *testing.T) {
 	}
 }
 
-// TestWhatIsFree checks that transfers within a zone, transfers without a limit and client requests
+// TestUnthrottledTransfers checks that transfers within a zone, transfers without a limit and client requests
 // never wait.
-func TestWhatIsFree(t *testing.T) {
+func TestUnthrottledTransfers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b, far := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
 		at := &Map{

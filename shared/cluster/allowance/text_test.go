@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestLimitsAsPeopleWriteThem(t *testing.T) {
+func TestParseLimits(t *testing.T) {
 	t.Setenv("TZ", "Europe/Berlin")
 	five, forty, fifty := int64(5e6), int64(40e6), int64(50e6)
 	night := Rate{BitsPerSecond: &five, Hours: []Hours{{From: 60, To: 6 * 60, BitsPerSecond: &forty}}}

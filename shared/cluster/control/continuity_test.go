@@ -249,9 +249,9 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// TestShelf checks that exportFile keeps older exports, removes leftover files, and never replaces
+// TestExportFileKeepsOlderExports checks that exportFile keeps older exports, removes leftover files, and never replaces
 // an export with an older state.
-func TestShelf(t *testing.T) {
+func TestExportFileKeepsOlderExports(t *testing.T) {
 	b := startBroker(t)
 	file := filepath.Join(t.TempDir(), "control.export")
 	s, m := b.store(), b.mirror(MirrorOptions{})

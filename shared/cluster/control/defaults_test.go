@@ -2,10 +2,10 @@ package control
 
 import "testing"
 
-// TestDefaultsAreRememberedWithoutMarkers checks that the access keys and buckets named in a
+// TestDefaultsAreRememberedWithoutTombstones checks that the access keys and buckets named in a
 // server's configuration are remembered without delete markers. A restored control state has no
 // delete markers, and the delete markers of buckets expire.
-func TestDefaultsAreRememberedWithoutMarkers(t *testing.T) {
+func TestDefaultsAreRememberedWithoutTombstones(t *testing.T) {
 	s, ctx := startBroker(t).store(), ctx(t)
 	was := func() (key, bucket bool) {
 		t.Helper()

@@ -13,9 +13,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// TestFresh checks that the mirror shows all earlier changes after Fresh returns, and that
+// TestFreshShowsEarlierChanges checks that the mirror shows all earlier changes after Fresh returns, and that
 // concurrent callers share few requests.
-func TestFresh(t *testing.T) {
+func TestFreshShowsEarlierChanges(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	b.sync(s, m)

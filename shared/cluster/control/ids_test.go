@@ -9,7 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-func TestAnIDWins(t *testing.T) {
+func TestIDTakesPrecedenceOverName(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	victim, _, err := s.CreateBucket(ctx(t), NewBucket{Name: "victim"})
@@ -48,7 +48,7 @@ func TestAnIDWins(t *testing.T) {
 	}
 }
 
-func TestNewNames(t *testing.T) {
+func TestNewNamesCannotShadowIDs(t *testing.T) {
 	id := object.NewBucketID()
 	hex := id.String()
 	other := object.NewBucketID().String()

@@ -10,10 +10,10 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// TestMarkersAreForgotten checks that the delete marker of an alias is removed after a week, and
+// TestTombstonesArePurged checks that the delete marker of an alias is removed after a week, and
 // that the delete marker of an access key stays. A mirror that missed the deletion must still drop
 // the alias, whether the mirror's state comes from an export file or from memory.
-func TestMarkersAreForgotten(t *testing.T) {
+func TestTombstonesArePurged(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	kept, withdrawn := b.createCluster(s, m, "one")

@@ -195,7 +195,7 @@ func (m *Mirror) Run(ctx context.Context) error {
 			level = slog.LevelDebug // a new cluster: the stream is about to be made
 		}
 		pause := retry.Next()
-		m.log.Log(ctx, level, "the control state is not followed at the moment", "error", err, "pause", pause)
+		m.log.Log(ctx, level, "cannot watch the control state at the moment", "error", err, "pause", pause)
 		_ = patience.Sleep(ctx, pause) // the loop looks at ctx
 	}
 	wg.Wait()
@@ -224,7 +224,7 @@ func (m *Mirror) borrowCopy(ctx context.Context) {
 	}
 	c, err := m.borrow(ctx)
 	if err != nil {
-		m.log.WarnContext(ctx, "no other process lends its copy of the control state", "error", err)
+		m.log.WarnContext(ctx, "cannot fetch a copy of the control state from another process", "error", err)
 		return
 	}
 	m.mu.Lock()

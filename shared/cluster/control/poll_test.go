@@ -9,9 +9,9 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// TestRhythm checks that the poll interval grows while the control state is idle, and returns to
+// TestPollIntervalGrowsWhileIdle checks that the poll interval grows while the control state is idle, and returns to
 // minPollInterval after activity.
-func TestRhythm(t *testing.T) {
+func TestPollIntervalGrowsWhileIdle(t *testing.T) {
 	var polls pollSchedule
 	now := time.Now()
 	questions := func(hours time.Duration) (n int) {

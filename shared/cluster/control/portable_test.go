@@ -8,9 +8,9 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
-// TestAdoptKeepsOutWhatWasDeleted checks that Adopt restores a deleted access key only if the
+// TestAdoptSkipsDeletedRecords checks that Adopt restores a deleted access key only if the
 // parameter `revive` is true.
-func TestAdoptKeepsOutWhatWasDeleted(t *testing.T) {
+func TestAdoptSkipsDeletedRecords(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	_, gone := b.createCluster(s, m, "one")
@@ -30,9 +30,9 @@ func TestAdoptKeepsOutWhatWasDeleted(t *testing.T) {
 	}
 }
 
-// TestAdoptNamesWhatItKeeps checks that Adopt leaves a differing record unchanged, and reports the
+// TestAdoptReportsKeptRecords checks that Adopt leaves a differing record unchanged, and reports the
 // fields that differ.
-func TestAdoptNamesWhatItKeeps(t *testing.T) {
+func TestAdoptReportsKeptRecords(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	_, key := b.createCluster(s, m, "one")

@@ -7,9 +7,9 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// TestInsist checks that an unanswered request is sent again, and that a non-final response is
+// TestUnansweredRequestIsResent checks that an unanswered request is sent again, and that a non-final response is
 // returned only after the other requests were answered or have timed out.
-func TestInsist(t *testing.T) {
+func TestUnansweredRequestIsResent(t *testing.T) {
 	b := startBroker(t)
 	asker, server := b.connect(), b.connect()
 	for name, c := range map[string]struct {

@@ -39,9 +39,9 @@ func manyBuckets(n int) iter.Seq2[string, any] {
 	}
 }
 
-// TestAChangeCostsWhatItIs checks that the reads, allocations and writes of a control state change
+// TestChangeCostIsIndependentOfBucketCount checks that the reads, allocations and writes of a control state change
 // or a process start do not grow with the number of buckets.
-func TestAChangeCostsWhatItIs(t *testing.T) {
+func TestChangeCostIsIndependentOfBucketCount(t *testing.T) {
 	const buckets, changes = 3000, 20
 	b := startBrokerThat(t, true)
 	b.populate(manyBuckets(buckets))
@@ -108,9 +108,9 @@ func TestAChangeCostsWhatItIs(t *testing.T) {
 	}
 }
 
-// TestAStartFromACopyNoticesWhatIsMissing checks that a mirror detects records missing from the
+// TestStartFromACopyDetectsMissingRecords checks that a mirror detects records missing from the
 // stream, although it reads only the records that are newer than its export.
-func TestAStartFromACopyNoticesWhatIsMissing(t *testing.T) {
+func TestStartFromACopyDetectsMissingRecords(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	kept, _ := b.createCluster(s, m, "one")

@@ -59,7 +59,7 @@ func filesContaining(dir, text string) (files []string) {
 	return files
 }
 
-func TestSecretsAreSealedFromBirth(t *testing.T) {
+func TestNewSecretsAreEncrypted(t *testing.T) {
 	b, root := startBroker(t), sealkey.New()
 	s, m := b.keyed(MirrorOptions{}, root)
 	first := newKey(t, s)
@@ -99,7 +99,7 @@ func TestSecretsAreSealedFromBirth(t *testing.T) {
 	}
 }
 
-func TestASealedSecretOpensForItsRecordOnly(t *testing.T) {
+func TestEncryptedSecretIsBoundToItsRecord(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.keyed(MirrorOptions{}, sealkey.New())
 	mine, other := newKey(t, s), newKey(t, s)
@@ -110,7 +110,7 @@ func TestASealedSecretOpensForItsRecordOnly(t *testing.T) {
 	}
 }
 
-func TestOldSecretsAreWashedOff(t *testing.T) {
+func TestPlaintextSecretsArePurged(t *testing.T) {
 	b, dir := startBrokerThat(t, true), t.TempDir()
 	file := filepath.Join(dir, "control.export")
 	s, m := b.keyed(MirrorOptions{PersistTo: file})
@@ -189,7 +189,7 @@ func TestSecretsOfABackup(t *testing.T) {
 	}
 }
 
-func TestRulesKnowTheirSealedTags(t *testing.T) {
+func TestRulesMatchEncryptedTags(t *testing.T) {
 	b := startBrokerThat(t, true)
 	s, m := b.keyed(MirrorOptions{})
 	tag := setting.Tag{Key: "k", Value: "v"}

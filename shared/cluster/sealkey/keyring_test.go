@@ -112,7 +112,7 @@ func TestNamedKeys(t *testing.T) {
 	}
 }
 
-func TestALostKeyTurnsUp(t *testing.T) {
+func TestLostKeyIsRecovered(t *testing.T) {
 	lost, young := sealkey.New(), sealkey.New()
 	k := change(t, open(t, nil, lost), begin)
 	if _, err := open(t, k, lost).Change(time.Now(), (*sealkey.Draft).Reset); !fault.Is(err, fault.Invalid) {

@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
-func TestKeysComeBack(t *testing.T) {
+func TestKeyRoundTrip(t *testing.T) {
 	a, b := sealkey.New(), sealkey.New()
 	typed := strings.NewReplacer("O", "0", "B", "8", "-", " ").Replace(strings.ToLower(a.Text()))
 	for _, text := range []string{
@@ -44,7 +44,7 @@ func TestKeysInHexAndBase64(t *testing.T) {
 	}
 }
 
-func TestSlipsAreNoticed(t *testing.T) {
+func TestTyposAreDetected(t *testing.T) {
 	text := sealkey.New().Text()
 	other := byte('A')
 	if text[20] == other {

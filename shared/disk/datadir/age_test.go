@@ -39,8 +39,8 @@ func TestAgeFile(t *testing.T) {
 	}
 }
 
-// TestHeardFile checks that malformed lines are ignored, and do not affect other lines.
-func TestHeardFile(t *testing.T) {
+// TestPeerAgesFileIgnoresMalformedLines checks that malformed lines are ignored, and do not affect other lines.
+func TestPeerAgesFileIgnoresMalformedLines(t *testing.T) {
 	dir := t.TempDir()
 	if heard, err := ReadHeard[uint64](dir); err != nil || len(heard) > 0 {
 		t.Errorf("of nobody: %v, %v", heard, err)

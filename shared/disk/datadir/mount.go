@@ -46,7 +46,7 @@ func mounted(path, content string, device func(string) (uint64, bool)) error {
 	if at == "" || same || missing == nil && now.mounted && now.at == at { // device numbers may change at a reboot
 		return nil
 	}
-	return fault.New(fault.Precondition, "%s was on a disk that was mounted at %s, and that disk is not there: mount it and start again. To go on without it, type: rm %s",
+	return fault.New(fault.Precondition, "%s was on a disk that was mounted at %s, and that disk is not there: mount it and start again. To continue without it, run: rm %s",
 		path, at, record)
 }
 
@@ -63,7 +63,7 @@ func Emptied(folder, path string) error {
 	if _, err := os.Stat(record); err != nil {
 		return nil //nolint:nilerr // there is no record, as at the first start
 	}
-	return fault.New(fault.Precondition, "there was a store in %s, and now the folder is empty: is its disk not mounted? If this was one of several machines and was wiped, follow hangar status on another one. To begin a new store there, type: rm %s", folder, shell.Path(record))
+	return fault.New(fault.Precondition, "there was a store in %s, and now the directory is empty: is its disk not mounted? If this was one of several machines and was wiped, follow hangar status on another one. To create a new store there, run: rm %s", folder, shell.Path(record))
 }
 
 // mountInfo describes the file system that a path is on.

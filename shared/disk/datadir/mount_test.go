@@ -70,9 +70,9 @@ func TestMounted(t *testing.T) {
 	}
 }
 
-// TestNoPlaceForNotes checks that no mount record is kept if the record would be inside the data
+// TestNoMountRecordInsideTheDataDirectory checks that no mount record is kept if the record would be inside the data
 // directory itself.
-func TestNoPlaceForNotes(t *testing.T) {
+func TestNoMountRecordInsideTheDataDirectory(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("XDG_STATE_HOME", filepath.Join(dir, "state"))
 	if note, _ := mountRecordPath(dir); note != "" {
@@ -80,9 +80,9 @@ func TestNoPlaceForNotes(t *testing.T) {
 	}
 }
 
-// TestEmptied checks that an empty folder that once held a store is refused, until the operator
+// TestEmptiedDirectory checks that an empty folder that once held a store is refused, until the operator
 // removes either the mount record or the folder.
-func TestEmptied(t *testing.T) {
+func TestEmptiedDirectory(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	oneDisk := func(string) (uint64, bool) { return 1, true } // a mounted /tmp would get no mount record
 	folder := filepath.Join(t.TempDir(), "store")

@@ -34,7 +34,7 @@ func TestOwner(t *testing.T) {
 	}
 }
 
-func TestHolds(t *testing.T) {
+func TestHoldsIgnoresTemporaryFiles(t *testing.T) {
 	dir := t.TempDir()
 	rows := filepath.Join(dir, "rows")
 	for _, c := range []struct {

@@ -9,8 +9,8 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv/memkv"
 )
 
-// TestSeen checks that the store is read again only after a commit or an error.
-func TestSeen(t *testing.T) {
+// TestSeenRereadsOnlyAfterACommitOrError checks that the store is read again only after a commit or an error.
+func TestSeenRereadsOnlyAfterACommitOrError(t *testing.T) {
 	store := new(memkv.Store)
 	c := kv.NewCommitter(store)
 	ctx, cancel := context.WithCancel(t.Context())

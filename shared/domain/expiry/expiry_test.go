@@ -145,7 +145,7 @@ func TestUpload(t *testing.T) {
 	}
 }
 
-func TestFrom(t *testing.T) {
+func TestFromSkipsToTheNextRulePrefix(t *testing.T) {
 	tmp := logs
 	tmp.Prefix = "tmp/"
 	for _, c := range []struct {

@@ -20,7 +20,7 @@ func nodes(sizes ...int64) (all []Node) {
 
 func in(zone string, n Node) Node { n.Zone = zone; return n }
 
-func TestWhatFits(t *testing.T) {
+func TestUsableCapacity(t *testing.T) {
 	two := nodes(4, 4)
 	for name, c := range map[string]struct {
 		cluster Cluster
@@ -86,7 +86,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-func TestOneMore(t *testing.T) {
+func TestGrowthByOneNode(t *testing.T) {
 	c := Cluster{Nodes: nodes(4, 4, 4)}
 	f, err := Make(c)
 	if err != nil {

@@ -43,9 +43,9 @@ func TestPatterns(t *testing.T) {
 	}
 }
 
-// TestNobodyPaysForPatterns evaluates the most expensive policies within the size limit for a batch
+// TestPatternMatchingCostIsBounded evaluates the most expensive policies within the size limit for a batch
 // of long keys.
-func TestNobodyPaysForPatterns(t *testing.T) {
+func TestPatternMatchingCostIsBounded(t *testing.T) {
 	const keys = 200
 	for name, pattern := range map[string]string{
 		"ends otherwise": "*aaaaaaaaaaaaaaaab%x", "in the middle": "*aaaaaaaaaaaaaaaab%x*", "any one": "*a?a?a?a?a?a?a?ab%x*", "any ones": "*????????????????b%x*",

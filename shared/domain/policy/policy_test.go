@@ -32,7 +32,7 @@ func facts(pairs ...string) func(string) []string {
 	}
 }
 
-func TestWhoMayDoWhat(t *testing.T) {
+func TestAuthorizationMatrix(t *testing.T) {
 	for _, c := range []struct {
 		statement string
 		request   Request

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestTheServiceOfLogs checks that the policy statement that AWS requires for bucket access logs is
+// TestLoggingServicePrincipal checks that the policy statement that AWS requires for bucket access logs is
 // accepted, and gives access to no client.
-func TestTheServiceOfLogs(t *testing.T) {
+func TestLoggingServicePrincipal(t *testing.T) {
 	const (
 		service = `"Service":"logging.s3.amazonaws.com"`
 		source  = `{"ArnLike":{"aws:SourceArn":"arn:aws:s3:::photos"},"StringEquals":{"aws:SourceAccount":"111122223333"}}`

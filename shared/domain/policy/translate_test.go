@@ -46,9 +46,9 @@ func TestPoliciesWrittenForMinIO(t *testing.T) {
 	}
 }
 
-// TestDeniedBesidesMinIOsOwn: a Deny whose NotAction lists only MinIO's own actions denies every
+// TestDenyWithOnlyMinIOActionsInNotAction: a Deny whose NotAction lists only MinIO's own actions denies every
 // action that Hangar has.
-func TestDeniedBesidesMinIOsOwn(t *testing.T) {
+func TestDenyWithOnlyMinIOActionsInNotAction(t *testing.T) {
 	d, err := Translate([]byte(`{"Statement":[
 		{"Effect":"Allow","Action":"s3:*","Resource":"arn:aws:s3:::*"},
 		{"Effect":"Deny","NotAction":"s3:ListenNotification","Resource":"arn:aws:s3:::*"}]}`))

@@ -87,9 +87,9 @@ func TestApply(t *testing.T) {
 
 var errInvalid = errors.New("invalid")
 
-// TestWhatReleasedVersionsHeed checks that settings that released versions support need no feature
+// TestReleasedSettingsNeedNoFeatureLevel checks that settings that released versions support need no feature
 // level. With a feature level, such settings could not be used during a rolling upgrade.
-func TestWhatReleasedVersionsHeed(t *testing.T) {
+func TestReleasedSettingsNeedNoFeatureLevel(t *testing.T) {
 	for value, want := range map[string]feature.Level{
 		`cors [{"allowedOrigins":["*"],"allowedMethods":["GET"]}]`:                     feature.Released,
 		`lifecycle [{"id":"a","enabled":true,"prefix":"p","abortUploadsAfterDays":1}]`: feature.Released,

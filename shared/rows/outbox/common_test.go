@@ -24,9 +24,9 @@ var forBoth = outbox.LeaveCommon([]outbox.Reader{{Name: readers[0], Terms: "firs
 
 func takeNone(_ context.Context, _ string, all []outbox.Entry) []outbox.Entry { return all }
 
-// TestCommonNotesAreStoredSo checks the stored format of records in the shared outbox, and that a
+// TestCommonOutboxStoredFormat checks the stored format of records in the shared outbox, and that a
 // truncated record is rejected.
-func TestCommonNotesAreStoredSo(t *testing.T) {
+func TestCommonOutboxStoredFormat(t *testing.T) {
 	const head = "\x02\x06reader\x05first\x07another\x06second"
 	if string(forBoth.Text) != head+"1" || forBoth.List != 161 || forBoth.Name != "\x81\x1c\x9d\xc5\x00\x00" {
 		t.Errorf("%q", forBoth)
@@ -41,10 +41,10 @@ func TestCommonNotesAreStoredSo(t *testing.T) {
 	}
 }
 
-// TestOwnNotesWaitForCommonOnes checks that an object's earlier change is delivered first,
+// TestOwnEntriesWaitForCommonEntries checks that an object's earlier change is delivered first,
 // regardless of its position in the shared outbox. It also checks that a change has the same
 // sub-key in the shared and in the private outbox.
-func TestOwnNotesWaitForCommonOnes(t *testing.T) {
+func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 	const many = metaapi.MaxScanLimit + 10
 	rows := metatest.NewRows()
 	own, err := outbox.Leave(reader, 0, 2)

@@ -86,9 +86,9 @@ func TestSums(t *testing.T) {
 	want(t, rows, Query{Step: Day, From: from, Until: until}, "01T00 /0: 15 0")
 }
 
-// TestStoredHolds checks that a snapshot of bucket sizes applies until the next snapshot, even if
+// TestSizeSnapshotAppliesUntilTheNext checks that a snapshot of bucket sizes applies until the next snapshot, even if
 // the first snapshot is older than the retention period.
-func TestStoredHolds(t *testing.T) {
+func TestSizeSnapshotAppliesUntilTheNext(t *testing.T) {
 	rows := metatest.NewRows()
 	many := make([]Line, pageLines+1)
 	many[pageLines] = Line{Bucket: docs, StoredBytes: 1000}

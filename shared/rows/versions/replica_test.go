@@ -197,9 +197,9 @@ func TestTwoStoresAgree(t *testing.T) {
 	}
 }
 
-// TestReplicaTakesNoPlace checks that a replicated version cannot displace an existing version that
+// TestReplicaDisplacesNoVersion checks that a replicated version cannot displace an existing version that
 // has the same time and nearly the same id.
-func TestReplicaTakesNoPlace(t *testing.T) {
+func TestReplicaDisplacesNoVersion(t *testing.T) {
 	w := newWorld(t)
 	w.put(true, false)
 	w.put(true, false)

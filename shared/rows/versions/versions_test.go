@@ -273,9 +273,9 @@ func TestLocked(t *testing.T) {
 	w.check(rand.New(rand.NewPCG(1, 1)))
 }
 
-// TestAloneKeepsAll sets every attribute, and checks that Alone keeps the tags, locks and ACL for a
+// TestAloneKeepsTagsLocksAndACL sets every attribute, and checks that Alone keeps the tags, locks and ACL for a
 // backup, but drops the attributes that describe the version's identity and order.
-func TestAloneKeepsAll(t *testing.T) {
+func TestAloneKeepsTagsLocksAndACL(t *testing.T) {
 	place := []string{"Serial", "Named", "Marker", "Apart", "Replica", "Given", "Changed", "Arrived"}
 	tags, err := record.PackTags([]record.Tag{{Key: "a", Value: "b"}})
 	if err != nil {

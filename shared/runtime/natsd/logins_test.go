@@ -34,9 +34,9 @@ func writeAt(t *testing.T, path string, content []byte, at time.Time) {
 	}
 }
 
-// TestAPasswordIsChangedWhileAllRuns: a new password works without a restart. The old password
+// TestPasswordRotationWithoutRestart: a new password works without a restart. The old password
 // works until its grace period ends, and the connections that used it are then closed.
-func TestAPasswordIsChangedWhileAllRuns(t *testing.T) {
+func TestPasswordRotationWithoutRestart(t *testing.T) {
 	dir := t.TempDir()
 	users, began := filepath.Join(dir, "users.conf"), time.Now()
 	config := func(password string) []byte {

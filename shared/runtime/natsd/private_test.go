@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-func TestAPrivateServerLetsNobodyInByItsPort(t *testing.T) {
+func TestPrivateServerRefusesNetworkClients(t *testing.T) {
 	s, err := Start(Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Private: true})
 	if err != nil {
 		t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 
-// TestTellsOfItself: the server's own process can connect under every kind of authentication.
+// TestServerReportsItsStatus: the server's own process can connect under every kind of authentication.
 // Clients in the same NATS account can list the server and its problems.
-func TestTellsOfItself(t *testing.T) {
+func TestServerReportsItsStatus(t *testing.T) {
 	users := filepath.Join(t.TempDir(), "users.conf")
 	if err := os.WriteFile(users, []byte(`accounts { A { users: [{user: a, password: b}] }, B { jetstream: enabled, users: [{user: c, password: d}] } }`), 0o600); err != nil {
 		t.Fatal(err)

@@ -2,10 +2,10 @@ package process
 
 import "testing"
 
-// TestQuestionsAreSpread: the nodes of a small cluster query their peers immediately. In a large
+// TestPeerQueriesHaveJitter: the nodes of a small cluster query their peers immediately. In a large
 // cluster, the random delay before each query limits NATS to some ten thousand answers per second,
 // and is too short to make a start fail.
-func TestQuestionsAreSpread(t *testing.T) {
+func TestPeerQueriesHaveJitter(t *testing.T) {
 	for _, nodes := range []int{1, 3, 12} {
 		if d := maxQueryDelay(nodes); d != 0 {
 			t.Errorf("%d nodes wait up to %v", nodes, d)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRestBeginsOnceAfterWork(t *testing.T) {
+func TestIdleIsDetectedOnceAfterWork(t *testing.T) {
 	r, allocated := idleDetector{worked: true}, uint64(0)
 	for i, look := range []struct {
 		more       uint64

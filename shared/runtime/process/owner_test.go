@@ -13,9 +13,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestData: data of another node or cluster is refused and gets no owner file. A node accepts its
+// TestDataOfAnotherOwnerIsRefused: data of another node or cluster is refused and gets no owner file. A node accepts its
 // own data if the data was written before owner files existed.
-func TestData(t *testing.T) {
+func TestDataOfAnotherOwnerIsRefused(t *testing.T) {
 	node, other := object.NewNodeID(), object.NewNodeID()
 	for _, c := range []struct {
 		what    string

@@ -7,7 +7,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/process"
 )
 
-func TestReplicasWriteOutAtTimesOfTheirOwn(t *testing.T) {
+func TestReplicasFlushAtDifferentTimes(t *testing.T) {
 	const n = 8 << 20
 	sizes := map[int64]bool{}
 	for first := range 256 {

@@ -10,7 +10,7 @@ import (
 // ofMC was encrypted by the library that mc uses.
 const ofMC = "C4Jk+9Ljj+VOsliK08wSBtb99LvAtWq/ADb1KUugC4kAPciBNijv86eqDGBCAYdUj3p+pBe8vrhlmd0lrghI3DKQ3wmFmCRfM0v3+SIz1seLmZ6ZdIcufGCqVw3R"
 
-func TestSealedByMC(t *testing.T) {
+func TestEncryptedByMC(t *testing.T) {
 	sealed, err := base64.StdEncoding.DecodeString(ofMC)
 	if err != nil {
 		t.Fatal(err)
@@ -23,8 +23,8 @@ func TestSealedByMC(t *testing.T) {
 	}
 }
 
-// TestSealedBodies checks that truncation of an encrypted message is detected at any length.
-func TestSealedBodies(t *testing.T) {
+// TestEncryptedBodies checks that truncation of an encrypted message is detected at any length.
+func TestEncryptedBodies(t *testing.T) {
 	for _, size := range []int{0, 1, chunkBytes, chunkBytes + 1} {
 		plain := bytes.Repeat([]byte("x"), size)
 		sealed, err := Seal("secret", plain)

@@ -130,8 +130,8 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// TestLook checks that Look returns quickly, with or without an outage.
-func TestLook(t *testing.T) {
+// TestLookReturnsQuickly checks that Look returns quickly, with or without an outage.
+func TestLookReturnsQuickly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newFakeZones()
 		w := h.watch()
@@ -198,9 +198,9 @@ func TestSlowIsNotSilent(t *testing.T) {
 	}
 }
 
-// TestStoodStill checks that a process that was paused does not report the other zones as
+// TestPausedProcessReportsNoOutage checks that a process that was paused does not report the other zones as
 // unreachable.
-func TestStoodStill(t *testing.T) {
+func TestPausedProcessReportsNoOutage(t *testing.T) {
 	s, now := silences{home: "cabin"}, time.Now()
 	s.step(now, all)
 	now = now.Add(time.Minute)
@@ -210,8 +210,8 @@ func TestStoodStill(t *testing.T) {
 	}
 }
 
-// TestSince checks that an outage starts at the first unanswered ping.
-func TestSince(t *testing.T) {
+// TestOutageStartsAtFirstUnansweredPing checks that an outage starts at the first unanswered ping.
+func TestOutageStartsAtFirstUnansweredPing(t *testing.T) {
 	s, began := silences{home: "cabin"}, time.Now()
 	var out *Outage
 	for i := range 6 {

@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-func TestWhile(t *testing.T) {
+func TestWhileTimesOutOnlyWithoutProgress(t *testing.T) {
 	for name, moving := range map[string]time.Duration{"silent": 0, "slow": time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-func TestOutlast(t *testing.T) {
+func TestRetriesOutlastTemporaryErrors(t *testing.T) {
 	const noon, later = "Mon, 01 Jan 2024 12:00:00 GMT", "Mon, 01 Jan 2024 12:01:30 GMT"
 	for name, c := range map[string]struct {
 		err        error

@@ -32,9 +32,9 @@ func (p past) Call(ctx context.Context, t rpc.Target, m rpc.Message) (rpc.Messag
 	return p.Conn.Call(ctx, p.target(t), m)
 }
 
-// TestPastNATS runs the conformance suite on direct connections, for bulk requests and for small
+// TestDirectConnections runs the conformance suite on direct connections, for bulk requests and for small
 // requests.
-func TestPastNATS(t *testing.T) {
+func TestDirectConnections(t *testing.T) {
 	for name, aim := range map[string]func(context.Context, *rpc.Conn, rpc.Target) rpc.Target{
 		"streams": func(ctx context.Context, c *rpc.Conn, t rpc.Target) rpc.Target {
 			if len(t.Nodes) == 1 {

@@ -9,9 +9,9 @@ import (
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 
-// TestAWayIsRenewedBeforeItIsUsed checks that the first request after a long idle period renews the
+// TestRouteIsRenewedBeforeUse checks that the first request after a long idle period renews the
 // expired credential for direct connections, instead of failing and falling back to NATS.
-func TestAWayIsRenewedBeforeItIsUsed(t *testing.T) {
+func TestRouteIsRenewedBeforeUse(t *testing.T) {
 	broker, err := natsd.Start(natsd.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

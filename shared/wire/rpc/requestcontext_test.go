@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// TestTerm compares requestContext with a context from the standard library, with and without a
+// TestRequestContextMatchesTheStandardLibrary compares requestContext with a context from the standard library, with and without a
 // call of Done.
-func TestTerm(t *testing.T) {
+func TestRequestContextMatchesTheStandardLibrary(t *testing.T) {
 	type key struct{}
 	ends := map[string]struct {
 		end  func(cancel context.CancelFunc, t *requestContext)

@@ -13,10 +13,10 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestSmallRequestsPassNATS checks that small requests are answered while NATS is down. The
+// TestSmallRequestsBypassNATS checks that small requests are answered while NATS is down. The
 // requests must use NATS again once the node is replaced by a node without a listener for direct
 // connections.
-func TestSmallRequestsPassNATS(t *testing.T) {
+func TestSmallRequestsBypassNATS(t *testing.T) {
 	nats := rpctest.NATS(t)
 	const subject = "hangar.test.p.op.7"
 	echo := func(_ context.Context, m rpc.Message) (rpc.Message, error) { return m, nil }
@@ -88,9 +88,9 @@ func behindLine(t *testing.T) (client *rpc.Conn, to rpc.Target, line *rpctest.Li
 	return client, to, line
 }
 
-// TestSmallRequestsOnBadLines checks that each request gets its own answer, although the proxy
+// TestSmallRequestsOnFaultyLinks checks that each request gets its own answer, although the proxy
 // injects faults.
-func TestSmallRequestsOnBadLines(t *testing.T) {
+func TestSmallRequestsOnFaultyLinks(t *testing.T) {
 	for name, spoil := range map[string]func(l *rpctest.Line){
 		"cut":     func(l *rpctest.Line) { l.Cut.Store(20_000) },
 		"damaged": func(l *rpctest.Line) { l.Damage.Store(30_000) },
@@ -120,9 +120,9 @@ func TestSmallRequestsOnBadLines(t *testing.T) {
 	}
 }
 
-// TestSmallRequestsPassAHungLine checks that requests soon fall back to NATS if the direct
+// TestSmallRequestsAvoidAHungLink checks that requests soon fall back to NATS if the direct
 // connection hangs.
-func TestSmallRequestsPassAHungLine(t *testing.T) {
+func TestSmallRequestsAvoidAHungLink(t *testing.T) {
 	client, to, line := behindLine(t)
 	line.Rate.Store(1)
 	ask := func(patience time.Duration) error {

@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestWays checks that Ways reports how each node is reached, with the reason for a fallback to
+// TestWaysReportsTransports checks that Ways reports how each node is reached, with the reason for a fallback to
 // NATS.
-func TestWays(t *testing.T) {
+func TestWaysReportsTransports(t *testing.T) {
 	s := rpctest.NATS(t)
 	client, open, shut := rpctest.Connect(t, s, rpc.Options{}), rpctest.Connect(t, s, rpc.Options{}), rpctest.Connect(t, s, rpc.Options{})
 	if err := open.Open(t.Context(), rpc.Inlet{Listen: "127.0.0.1:0"}); err != nil {

@@ -124,8 +124,8 @@ func TestManual(t *testing.T) {
 	}
 }
 
-// TestManualBites makes sure that TestManual can fail.
-func TestManualBites(t *testing.T) {
+// TestManualTestDetectsErrors makes sure that TestManual can fail.
+func TestManualTestDetectsErrors(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		recipe, command string

@@ -12,9 +12,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// TestReplayBites checks that Replay reports every extra, missing or wrong part of a response, and
+// TestReplayDetectsDifferences checks that Replay reports every extra, missing or wrong part of a response, and
 // nothing else.
-func TestReplayBites(t *testing.T) {
+func TestReplayDetectsDifferences(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		h := w.Header()
 		h.Set("Server", "a test")

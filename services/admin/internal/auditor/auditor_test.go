@@ -76,9 +76,9 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 	}
 }
 
-// TestKeeper: the Pruner runs daily without requests and hourly with them, and removes expired
+// TestPrunerSchedule: the Pruner runs daily without requests and hourly with them, and removes expired
 // entries.
-func TestKeeper(t *testing.T) {
+func TestPrunerSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		view := &control.View{Cluster: catalog.Cluster{Level: feature.Replicas}, Layout: &catalog.Layout{Meta: layout.Ring{Assign: [][]uint16{{0}}}}}
 		a := New(Options{

@@ -21,7 +21,7 @@ func last(h *History, now time.Time, f Figure, n int) string {
 	return fmt.Sprint(v[max(len(v)-n, 0):])
 }
 
-func TestDay(t *testing.T) {
+func TestSamplesOfTheLastDay(t *testing.T) {
 	h := &History{}
 	h.Add(gateway, Requests, 3, noon)
 	h.Add(gateway, Requests, 4, noon.Add(Step-time.Second))
@@ -41,8 +41,8 @@ func TestDay(t *testing.T) {
 	}
 }
 
-// TestNews: an idle cluster reports no change.
-func TestNews(t *testing.T) {
+// TestIdleClusterReportsNoChange: an idle cluster reports no change.
+func TestIdleClusterReportsNoChange(t *testing.T) {
 	h, now := &History{}, noon
 	for _, c := range []struct {
 		what                   string
@@ -67,8 +67,8 @@ func TestNews(t *testing.T) {
 	}
 }
 
-// TestClockPutBack: when the clock is set back, values that now lie in the future are dropped.
-func TestClockPutBack(t *testing.T) {
+// TestClockMovesBackwards: when the clock is set back, values that now lie in the future are dropped.
+func TestClockMovesBackwards(t *testing.T) {
 	h := &History{}
 	h.Add(gateway, Requests, 1, noon)
 	h.Add(gateway, Requests, 2, noon.Add(3*Step))

@@ -19,25 +19,25 @@ import (
 
 // The parameters that several operations have.
 var (
-	nodeParam    = openapi.Parameter{Name: "node", Required: true, Summary: "A node id or the beginning of only one, * for every node that can answer, self for the process that serves the request."}
+	nodeParam    = openapi.Parameter{Name: "node", Required: true, Summary: "A node id or a unique prefix of it, * for all nodes that support the operation, or self for the process that serves the request."}
 	idParam      = openapi.Parameter{Name: "id", Required: true, Summary: "The exact id."}
 	findByID     = openapi.Parameter{Name: "id", Summary: "The exact id."}
-	findByName   = openapi.Parameter{Name: "search", Summary: "The beginning of an id or a whole name, which must fit only one."}
-	findByAlias  = openapi.Parameter{Name: "globalAlias", Summary: "The exact global name."}
-	withSecret   = openapi.Parameter{Name: "showSecretKey", Type: "boolean", Summary: "Whether to answer the secret too; true only."}
-	atMbit       = openapi.Parameter{Name: "mbit", Type: "number", Summary: "An extension: Mbit/s at which a node takes copies, by which it is said how long they take. 100 if it is absent."}
+	findByName   = openapi.Parameter{Name: "search", Summary: "An id prefix or a full name. It must match exactly one entry."}
+	findByAlias  = openapi.Parameter{Name: "globalAlias", Summary: "The exact global alias."}
+	withSecret   = openapi.Parameter{Name: "showSecretKey", Type: "boolean", Summary: "Includes the secret in the response; true only."}
+	atMbit       = openapi.Parameter{Name: "mbit", Type: "number", Summary: "An extension: the bandwidth at which a node receives data, in Mbit/s, for the time estimate. The default is 100."}
 	inBucket     = openapi.Parameter{Name: "bucketId", Required: true, Summary: "The exact id of the bucket."}
 	ofKey        = openapi.Parameter{Name: "key", Required: true, Summary: "The key of the object."}
-	ofPrefix     = openapi.Parameter{Name: "prefix", Summary: "What the keys begin with."}
-	afterKey     = openapi.Parameter{Name: "after", Summary: "Where to go on: next of the page before."}
-	afterVersion = openapi.Parameter{Name: "after", Summary: "Where to go on: the last version of the page before."}
-	ofMachine    = openapi.Parameter{Name: "machine", Summary: "Only this one: its name, its zone, or the beginning of its id."}
-	ofZone       = openapi.Parameter{Name: "zone", Summary: "Only what is in this zone."}
-	ofPlace      = openapi.Parameter{Name: "place", Summary: "Only one node: id of one of the places."}
+	ofPrefix     = openapi.Parameter{Name: "prefix", Summary: "Only keys with this prefix."}
+	afterKey     = openapi.Parameter{Name: "after", Summary: "Pagination cursor: the field next of the previous page."}
+	afterVersion = openapi.Parameter{Name: "after", Summary: "Pagination cursor: the last version of the previous page."}
+	ofMachine    = openapi.Parameter{Name: "machine", Summary: "Only this machine: its name, its zone, or a prefix of its id."}
+	ofZone       = openapi.Parameter{Name: "zone", Summary: "Only this zone."}
+	ofPlace      = openapi.Parameter{Name: "place", Summary: "Only this node: an id from the field places."}
 	ofHash       = openapi.Parameter{Name: "hash", Required: true, Summary: "The hash of the block, in hex."}
-	fromOffset   = openapi.Parameter{Name: "offset", Summary: "The id of the first one to answer; a number of up to 7 digits: how many to leave out."}
-	toLimit      = openapi.Parameter{Name: "limit", Type: "integer", Summary: "How many to answer at most."}
-	onlyIDs      = openapi.Parameter{Name: "ids", Summary: "An extension: only these, in this order, by their exact ids with commas between them; 100 at most."}
+	fromOffset   = openapi.Parameter{Name: "offset", Summary: "The id of the first entry to return, or a number of up to 7 digits: how many entries to skip."}
+	toLimit      = openapi.Parameter{Name: "limit", Type: "integer", Summary: "The maximum number of entries to return."}
+	onlyIDs      = openapi.Parameter{Name: "ids", Summary: "An extension: only these entries, in this order. Up to 100 exact ids, comma separated."}
 	ofDomain     = openapi.Parameter{Name: "domain", Required: true, Summary: "A host name."}
 )
 
@@ -60,90 +60,90 @@ const (
 // operations is the API under /v2/.
 func operations() []operation {
 	return offerAccess(slices.Concat([]operation{
-		read("GetClusterHealth", tagCluster, "How many nodes and partitions are within reach.", getClusterHealth),
+		read("GetClusterHealth", tagCluster, "The health of the cluster: reachable nodes and available partitions.", getClusterHealth),
 		read("GetClusterStatus", tagCluster, "The nodes of the cluster and their roles.", getClusterStatus),
-		read("GetClusterStatistics", tagCluster, "What the cluster holds and how much room is left.", getClusterStatistics),
-		read("GetClusterHistory", tagCluster, "What the cluster served and held in the last day, and serves now. An extension.", getClusterHistory, ofZone, ofPlace),
-		auditBody(write("SetZoneLimit", tagCluster, "Limits what background work sends to and from a zone; without a limit in it, ends that. GetClusterStatus tells the limits. An extension.", setZoneLimit)),
-		unaudited(write("PlanCluster", tagCluster, "What a cluster would hold and survive. It need not exist. An extension.", planCluster)),
-		write("InitCluster", tagCluster, "Gives a new cluster its first layout, access key and bucket. May be repeated: what is there, or was deleted, stays so. An extension.", initCluster),
-		unaudited(write("ConnectClusterNodes", tagCluster, "Says of each node whether it is known: nodes find each other by themselves.", connectClusterNodes)),
-		write("InviteMachine", tagCluster, "Makes an invitation with which another machine joins the cluster. An extension.", inviteMachine),
-		read("ListMachines", tagCluster, "The machines that hangar join has made one cluster, or has added to separate processes. An extension.", listMachines, ofMachine),
+		read("GetClusterStatistics", tagCluster, "The usage and free space of the cluster.", getClusterStatistics),
+		read("GetClusterHistory", tagCluster, "Requests, traffic and stored bytes over the last day, and the current rates. An extension.", getClusterHistory, ofZone, ofPlace),
+		auditBody(write("SetZoneLimit", tagCluster, "Sets the bandwidth limit of background work for a zone, or removes it if the request has none. GetClusterStatus returns the limits. An extension.", setZoneLimit)),
+		unaudited(write("PlanCluster", tagCluster, "Estimates the capacity and fault tolerance of a planned cluster. An extension.", planCluster)),
+		write("InitCluster", tagCluster, "Creates the first layout, access key and bucket of a new cluster. Idempotent: existing resources are kept, and deleted ones are not recreated. An extension.", initCluster),
+		unaudited(write("ConnectClusterNodes", tagCluster, "Reports whether each node is known. Nodes discover each other automatically.", connectClusterNodes)),
+		write("InviteMachine", tagCluster, "Creates an invitation with which another machine joins the cluster. An extension.", inviteMachine),
+		read("ListMachines", tagCluster, "The machines that have joined the cluster. An extension.", listMachines, ofMachine),
 		auditBody(slow(write("UpdateDisks", tagCluster, "Adds, removes or replaces a disk of the server that answers, or sets its number of copies. An empty request returns the progress. An extension.", updateDisks))),
-		auditBody(slow(write("RemoveMachine", tagCluster, "Locks a machine out of the cluster, for good. An error while its data is needed, unless it is lost. An extension.", removeMachine))),
+		auditBody(slow(write("RemoveMachine", tagCluster, "Permanently removes a machine from the cluster. Fails while its data is needed, unless it is declared lost. An extension.", removeMachine))),
 
-		read("GetClusterLayout", tagLayout, "The layout in force and what is staged.", getClusterLayout),
-		read("GetClusterLayoutHistory", tagLayout, "The last versions of the layout.", getClusterLayoutHistory),
+		read("GetClusterLayout", tagLayout, "The current layout and the staged changes.", getClusterLayout),
+		read("GetClusterLayoutHistory", tagLayout, "Recent versions of the layout.", getClusterLayoutHistory),
 		auditBody(write("UpdateClusterLayout", tagLayout, "Stages changes of roles and parameters.", updateClusterLayout)),
-		unaudited(write("PreviewClusterLayoutChanges", tagLayout, "What applying the staged changes would do.", previewClusterLayoutChanges, atMbit)),
-		auditBody(write("ApplyClusterLayout", tagLayout, "Applies the staged changes. An error when the version is not the next one.", applyClusterLayout)),
+		unaudited(write("PreviewClusterLayoutChanges", tagLayout, "Previews the staged changes.", previewClusterLayoutChanges, atMbit)),
+		auditBody(write("ApplyClusterLayout", tagLayout, "Applies the staged changes. Fails if the version is not the next one.", applyClusterLayout)),
 		write("RevertClusterLayout", tagLayout, "Drops the staged changes.", revertClusterLayout),
-		auditBody(write("ClusterLayoutSkipDeadNodes", tagLayout, "Lets a change go on without nodes that are down.", clusterLayoutSkipDeadNodes)),
-		auditBody(write("AbortClusterLayoutChange", tagLayout, "Takes the change under way back. An extension.", abortClusterLayoutChange)),
+		auditBody(write("ClusterLayoutSkipDeadNodes", tagLayout, "Lets a change continue without nodes that are down.", clusterLayoutSkipDeadNodes)),
+		auditBody(write("AbortClusterLayoutChange", tagLayout, "Aborts the running layout change. An extension.", abortClusterLayoutChange)),
 
-		read("GetNodeInfo", tagNode, "What programs nodes run.", getNodeInfo, nodeParam),
-		read("GetNodeStatistics", tagNode, "How nodes are doing.", getNodeStatistics, nodeParam),
-		slow(write("CreateMetadataSnapshot", tagNode, "Has nodes keep a copy of their metadata.", createMetadataSnapshot, nodeParam)),
-		auditBody(write("LaunchRepairOperation", tagNode, "Begins a repair in the background.", launchRepairOperation, nodeParam)),
+		read("GetNodeInfo", tagNode, "The software versions of nodes.", getNodeInfo, nodeParam),
+		read("GetNodeStatistics", tagNode, "The statistics of nodes.", getNodeStatistics, nodeParam),
+		slow(write("CreateMetadataSnapshot", tagNode, "Creates a metadata snapshot on nodes.", createMetadataSnapshot, nodeParam)),
+		auditBody(write("LaunchRepairOperation", tagNode, "Starts a repair in the background.", launchRepairOperation, nodeParam)),
 
-		unaudited(write("ListWorkers", tagWorker, "The background work of nodes.", listWorkers, nodeParam)),
-		unaudited(write("GetWorkerInfo", tagWorker, "One piece of background work.", getWorkerInfo, nodeParam)),
+		unaudited(write("ListWorkers", tagWorker, "The background workers of nodes.", listWorkers, nodeParam)),
+		unaudited(write("GetWorkerInfo", tagWorker, "One background worker.", getWorkerInfo, nodeParam)),
 		unaudited(write("GetWorkerVariable", tagWorker, "Settings of background work.", getWorkerVariable, nodeParam)),
 		auditBody(write("SetWorkerVariable", tagWorker, "Changes a setting of background work, durably.", setWorkerVariable, nodeParam)),
 
 		slow(read("ListLostObjects", tagBlock, "Object versions with a block that no replica can read. A page may be empty although others follow, and a version may appear on several pages.", listLostObjects, afterKey)),
-		read("ListBlockErrors", tagBlock, "Blocks that could not be brought to where they belong.", listBlockErrors, nodeParam),
-		unaudited(write("GetBlockInfo", tagBlock, "Who refers to a block.", getBlockInfo, nodeParam)),
-		auditBody(write("RetryBlockResync", tagBlock, "Tries failed blocks again now.", retryBlockResync, nodeParam)),
-		auditBody(slow(write("PurgeBlocks", tagBlock, "Gives blocks up for lost: deletes every object that needs one. There is no way back.", purgeBlocks, nodeParam))),
+		read("ListBlockErrors", tagBlock, "Blocks that failed to resync.", listBlockErrors, nodeParam),
+		unaudited(write("GetBlockInfo", tagBlock, "The objects and uploads that reference a block.", getBlockInfo, nodeParam)),
+		auditBody(write("RetryBlockResync", tagBlock, "Retries the resync of failed blocks now.", retryBlockResync, nodeParam)),
+		auditBody(slow(write("PurgeBlocks", tagBlock, "Permanently deletes every object that references one of these lost blocks.", purgeBlocks, nodeParam))),
 
 		newest(read("ListKeys", tagKey, "All access keys.", listKeys, fromOffset, toLimit)),
-		newest(read("ListKeysInfo", tagKey, "All access keys, with their rights.", listKeysInfo, fromOffset, toLimit, onlyIDs)),
+		newest(read("ListKeysInfo", tagKey, "All access keys, with their permissions.", listKeysInfo, fromOffset, toLimit, onlyIDs)),
 		newest(read("GetKeyInfo", tagKey, "One access key.", getKeyInfo, findByID, findByName, withSecret)),
-		auditBody(write("CreateKey", tagKey, "Makes an access key. The only other answers with a secret are RenewKey's, and GetKeyInfo's that ask for it.", createKey)),
-		write("ImportKey", tagKey, "Makes an access key with an id and a secret from elsewhere.", importKey),
+		auditBody(write("CreateKey", tagKey, "Creates an access key and returns its secret. Otherwise only RenewKey, and GetKeyInfo on request, return a secret.", createKey)),
+		write("ImportKey", tagKey, "Imports an access key with a given id and secret.", importKey),
 		slow(large(write("ImportUsers", tagKey, "Creates the policies, groups, users and service accounts of a MinIO. Changes nothing that exists. An extension.", importUsers))),
 		auditBody(write("UpdateKey", tagKey, "Changes an access key.", updateKey, idParam)),
-		write("RenewKey", tagKey, "Gives an access key a new secret, and answers it. The old one stays valid for a time. An extension.", renewKey, idParam),
-		write("EndOldSecret", tagKey, "Ends the secret that an access key had before it was renewed. An extension.", endOldSecret, idParam),
-		write("DeleteKey", tagKey, "Deletes an access key and its rights.", deleteKey, idParam),
+		write("RenewKey", tagKey, "Rotates the secret of an access key and returns the new one. The old secret stays valid for a grace period. An extension.", renewKey, idParam),
+		write("EndOldSecret", tagKey, "Revokes the old secret of a rotated access key. An extension.", endOldSecret, idParam),
+		write("DeleteKey", tagKey, "Deletes an access key and its permissions.", deleteKey, idParam),
 
 		newest(read("ListBuckets", tagBucket, "All buckets.", listBuckets, fromOffset, toLimit)),
-		slow(newest(read("ListBucketsInfo", tagBucket, "All buckets, with what they hold and how they are set up.", listBucketsInfo, fromOffset, toLimit, onlyIDs))),
+		slow(newest(read("ListBucketsInfo", tagBucket, "All buckets, with their usage and settings.", listBucketsInfo, fromOffset, toLimit, onlyIDs))),
 		newest(read("GetBucketInfo", tagBucket, "One bucket.", getBucketInfo, findByID, findByAlias, findByName)),
-		auditBody(write("CreateBucket", tagBucket, "Makes a bucket.", createBucket)),
+		auditBody(write("CreateBucket", tagBucket, "Creates a bucket.", createBucket)),
 		auditBody(write("UpdateBucket", tagBucket, "Changes settings of a bucket.", updateBucket, idParam)),
-		write("DeleteBucket", tagBucket, "Deletes a bucket, which must be empty, and its names.", deleteBucket, idParam),
-		auditBody(slow(write("CleanupIncompleteUploads", tagBucket, "Throws old unfinished uploads away.", cleanupIncompleteUploads))),
-		read("InspectObject", tagBucket, "What is stored of an object.", inspectObject, inBucket, ofKey),
+		write("DeleteBucket", tagBucket, "Deletes a bucket, which must be empty, and its aliases.", deleteBucket, idParam),
+		auditBody(slow(write("CleanupIncompleteUploads", tagBucket, "Aborts old incomplete multipart uploads.", cleanupIncompleteUploads))),
+		read("InspectObject", tagBucket, "The stored versions and blocks of an object.", inspectObject, inBucket, ofKey),
 		read("ListObjectVersions", tagBucket, "The versions of an object, newest first.", listObjectVersions, inBucket, ofKey, afterVersion),
 		read("ListDeletedObjects", tagBucket, "Objects that were deleted and can be restored. A page may be empty although others follow.", listDeletedObjects, inBucket, ofPrefix, afterKey),
-		auditBody(write("RestoreObjects", tagBucket, "Brings deleted objects back as they were before.", restoreObjects)),
+		auditBody(write("RestoreObjects", tagBucket, "Restores deleted objects.", restoreObjects)),
 		pointInTime(write("RewindBucket", tagBucket, "Restores a page of objects to their state at an earlier time, by adding versions and delete markers. An extension.", rewindBucket)),
 		pointInTime(write("CloneBucket", tagBucket, "Copies a page of objects into a new bucket that shares their blocks. An extension.", cloneBucket)),
 
-		auditBody(write("AddBucketAlias", tagAlias, "Gives a bucket a name: a global one, or one that a key alone knows.", addBucketAlias)),
-		auditBody(write("RemoveBucketAlias", tagAlias, "Takes a name from a bucket.", removeBucketAlias)),
-		auditBody(write("AllowBucketKey", tagRights, "Gives a key the rights that are true; others stay.", allowBucketKey)),
-		auditBody(write("DenyBucketKey", tagRights, "Takes the rights that are true from a key; others stay.", denyBucketKey, withKeyPolicy)),
+		auditBody(write("AddBucketAlias", tagAlias, "Adds a global alias to a bucket, or an alias that is local to one key.", addBucketAlias)),
+		auditBody(write("RemoveBucketAlias", tagAlias, "Removes an alias from a bucket.", removeBucketAlias)),
+		auditBody(write("AllowBucketKey", tagRights, "Grants a key the permissions that are set to true; the others are unchanged.", allowBucketKey)),
+		auditBody(write("DenyBucketKey", tagRights, "Revokes the permissions that are set to true from a key; the others are unchanged.", denyBucketKey, withKeyPolicy)),
 
-		newest(read("ListAdminTokens", tagToken, "All admin tokens, those of the configuration included.", listAdminTokens)),
+		newest(read("ListAdminTokens", tagToken, "All admin tokens, including the configured ones.", listAdminTokens)),
 		newest(read("GetAdminTokenInfo", tagToken, "One admin token.", getAdminTokenInfo, findByID, findByName)),
 		read("GetCurrentAdminTokenInfo", tagToken, "The token of the request.", getCurrentAdminTokenInfo),
-		auditBody(write("CreateAdminToken", tagToken, "Makes an admin token. Its secret is in this answer and nowhere else.", createAdminToken)),
+		auditBody(write("CreateAdminToken", tagToken, "Creates an admin token. Its secret is returned only once.", createAdminToken)),
 		auditBody(write("UpdateAdminToken", tagToken, "Changes an admin token.", updateAdminToken, idParam)),
-		write("CreateConsoleLink", tagToken, "Makes a link that signs in at the console once, with all rights, within an hour. An extension.", createConsoleLink),
+		write("CreateConsoleLink", tagToken, "Creates a one-time sign-in link for the console, with full access, valid for an hour. An extension.", createConsoleLink),
 		write("DeleteAdminToken", tagToken, "Revokes an admin token.", deleteAdminToken, idParam),
 
-		write("ExportControlRecords", tagBackup, "Buckets, names, keys with their secrets, admin tokens: as they are stored. These operations are what hangar backup and hangar restore are made of; extensions.", exportControlRecords, afterRecord),
-		large(write("ImportControlRecords", tagBackup, "Takes such records over; what is there stays.", importControlRecords)),
-		unaudited(write("ExportRowHeads", tagBackup, "Lists the rows of a table of a bucket behind one.", exportRowHeads)),
+		write("ExportControlRecords", tagBackup, "Exports the stored records of buckets, aliases, admin tokens, and keys with their secrets. hangar backup and hangar restore use this group of operations, which are extensions.", exportControlRecords, afterRecord),
+		large(write("ImportControlRecords", tagBackup, "Imports exported records; existing records are kept.", importControlRecords)),
+		unaudited(write("ExportRowHeads", tagBackup, "Lists a page of the rows in one table of a bucket.", exportRowHeads)),
 		unaudited(large(write("ExportRows", tagBackup, "Reads rows.", exportRows))),
-		large(write("ImportRows", tagBackup, "Writes rows, past quotas and rights. What they refer to must be there.", importRows)),
+		large(write("ImportRows", tagBackup, "Writes rows, bypassing quotas and permissions. The data that they reference must exist.", importRows)),
 		read("ExportBlock", tagBackup, "Reads a block.", exportBlock, ofHash),
 		unaudited(large(write("ImportBlock", tagBackup, "Stores a block for an object whose row will follow within minutes.", importBlock, ownerParams...))),
-		unaudited(write("ReferenceBlocks", tagBackup, "Keeps blocks for an object too, if all of them are there.", referenceBlocks)),
+		unaudited(write("ReferenceBlocks", tagBackup, "Adds an object's reference to blocks, if all of them exist.", referenceBlocks)),
 	}, sealOperations(), eventOperations(), auditOperations(), replicationOperations(), backupStatusOperations(), applyOperations(), accessOperations()))
 }
 
@@ -170,9 +170,9 @@ func JSONMethods() map[string]string {
 // special are the operations outside of /v2/.
 var special = []openapi.Operation{
 	{Name: "Health", Method: http.MethodGet, Path: "/health", Tag: tagSpecial, Open: true, Failures: []int{http.StatusServiceUnavailable},
-		Summary: "200 when every request can be served, else 503; text for people."},
+		Summary: "200 when every request can be served, else 503; the body is human-readable text."},
 	{Name: "Metrics", Method: http.MethodGet, Path: "/metrics", Tag: tagSpecial,
-		Summary: "Metrics in the format of Prometheus. Wants the metrics token, if one is configured, or a token with Metrics in its scope."},
+		Summary: "Metrics in the format of Prometheus. Requires the metrics token, if one is configured, or a token with Metrics in its scope."},
 	{Name: "CheckDomain", Method: http.MethodGet, Path: "/check", Tag: tagSpecial, Open: true, Failures: []int{http.StatusBadRequest},
 		Parameters: []openapi.Parameter{ofDomain},
 		Summary:    "200 when a bucket is served as a site under that name, else 400: for proxies that fetch certificates."},
@@ -224,7 +224,7 @@ func (s *Server) routes() {
 	s.routesOfVersion1(all)
 	for _, o := range all {
 		s.app.Add(o.Method, o.Path, s.handler(o))
-		s.app.All(o.Path, s.handler(without(o.Name, invalid("this operation wants another HTTP method"))))
+		s.app.All(o.Path, s.handler(without(o.Name, invalid("this operation requires a different HTTP method"))))
 	}
 	s.app.All("/v2/*", s.handler(without("other", invalid("the Admin API has no such operation"))))
 	s.app.Use(func(*fiber.Ctx) error { return invalid("there is nothing at this path; the Admin API is under /v2/") })

@@ -11,7 +11,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
 )
 
-func TestEndsBeforeItAccepts(t *testing.T) {
+func TestShutdownBeforeFirstAccept(t *testing.T) {
 	lifecycletest.EndsBeforeItAccepts(t, func() func(context.Context, net.Listener) error {
 		return httpapi.New(httpapi.Options{AdminToken: "t", Log: slog.New(slog.DiscardHandler)}).Serve
 	})

@@ -77,9 +77,9 @@ func newBackloggedWorker(t *testing.T, taker target.Target) (*Sender, *routeWork
 	return s, c
 }
 
-// TestPasses checks that a rejected event stays pending together with the later events of its
+// TestDeliveryPasses checks that a rejected event stays pending together with the later events of its
 // object, and that a delivery pass gives up early on a target that accepts nothing.
-func TestPasses(t *testing.T) {
+func TestDeliveryPasses(t *testing.T) {
 	p := &rejectingTarget{taken: map[string][]string{}, refuse: func(string) bool { return true }}
 	s, c := newBackloggedWorker(t, p)
 	if sent, err := c.pass(t.Context()); sent != 0 || err == nil || p.calls > maxFailures+maxInFlight || len(s.Warnings()) != 1 || s.Counts()[to].Waiting != 2*objects {
@@ -103,9 +103,9 @@ func TestPasses(t *testing.T) {
 	}
 }
 
-// TestRefusedEventsHoldNoOthersUp checks that any number of objects with rejected events cannot
+// TestRejectedEventsDoNotBlockOthers checks that any number of objects with rejected events cannot
 // block the objects after them, and that an operator can drop the rejected events.
-func TestRefusedEventsHoldNoOthersUp(t *testing.T) {
+func TestRejectedEventsDoNotBlockOthers(t *testing.T) {
 	p := &rejectingTarget{taken: map[string][]string{}, refuse: func(key string) bool { return key != "photos/9" }}
 	s, c := newBackloggedWorker(t, p)
 	for passes := 0; len(p.taken) == 0; passes++ {

@@ -124,10 +124,10 @@ func (a *fixture) backlog(t *testing.T, name string) int64 {
 	return n
 }
 
-// TestTargetsWaitForNoOther checks that a slow target and a hanging target delay a fast target only
+// TestTargetsAreIndependent checks that a slow target and a hanging target delay a fast target only
 // once. Every target receives each event once and in order, including events queued before an
 // upgrade.
-func TestTargetsWaitForNoOther(t *testing.T) {
+func TestTargetsAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newFixture()
 		ctx, stop := context.WithCancel(t.Context())

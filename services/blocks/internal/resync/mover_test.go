@@ -8,10 +8,10 @@ import (
 	"hangar.example/hangar.git/shared/domain/layout"
 )
 
-// TestProgressIsOfTheWholeChange checks that the reported progress covers a whole layout change,
+// TestProgressCoversTheWholeChange checks that the reported progress covers a whole layout change,
 // including finished partitions and an estimate for pending partitions. A transfer request lists
 // only unfinished partitions, and only two partitions are copied at a time.
-func TestProgressIsOfTheWholeChange(t *testing.T) {
+func TestProgressCoversTheWholeChange(t *testing.T) {
 	m := &Mover{filled: map[layout.Partition]*fill{
 		0: {items: 10, total: 10, bytes: 1000, totalBytes: 1000},
 		1: {items: 5, total: 30, bytes: 500, totalBytes: 3000},

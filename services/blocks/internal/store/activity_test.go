@@ -12,7 +12,7 @@ import (
 // The blocks of a dead manifest are collected after blockapi.ReadingTime if the manifest is known
 // to be completely written. If the manifest may still be written, they are collected after the full
 // grace period. In both cases, collection waits while the object version is being read.
-func TestWhoeverMayNeedBlocksIsWaitedFor(t *testing.T) {
+func TestCollectionWaitsForBlocksInUse(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.Settled = blockapi.ReadingTime })
 	w.pass(grace) // let the startup period pass
 	owners, hashes := map[string]blockapi.Owner{}, map[string]object.Hash{}
@@ -52,7 +52,7 @@ func TestWhoeverMayNeedBlocksIsWaitedFor(t *testing.T) {
 
 // A node that has just started collects no garbage until gateways have had time to announce their
 // running reads.
-func TestANewNodeWaitsForWordOfReads(t *testing.T) {
+func TestCollectionWaitsForReadAnnouncementsAfterStart(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.Settled = blockapi.ReadingTime })
 	w.pass(grace)
 	o := blocktest.Owner()

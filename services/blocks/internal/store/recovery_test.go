@@ -113,10 +113,10 @@ func TestADamagedIndexCostsOneDamagedBlock(t *testing.T) {
 	}
 }
 
-// TestAnIndexThatForgotItsDigestsOpens checks that an index rebuilds its hash-range digests on
+// TestIndexWithoutDigestsOpens checks that an index rebuilds its hash-range digests on
 // opening if the entry that marks them as valid is lost. The rebuild must work with any number of
 // stale digests.
-func TestAnIndexThatForgotItsDigestsOpens(t *testing.T) {
+func TestIndexWithoutDigestsOpens(t *testing.T) {
 	w := newWorld(t)
 	h := w.put(t, blocktest.Owner(), blocktest.Random(1000))
 	before, err := w.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})

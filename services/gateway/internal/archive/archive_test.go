@@ -99,7 +99,7 @@ func TestReadsEachCompression(t *testing.T) {
 	}
 }
 
-func TestRefuses(t *testing.T) {
+func TestInvalidArchivesAreRefused(t *testing.T) {
 	whole := archived(t, tar.Header{Name: "a", Typeflag: tar.TypeReg})
 	for name, bad := range map[string][]byte{
 		"no archive": bytes.Repeat([]byte("x"), 2000), "half of one": whole[:512], "half of a gzip": []byte("\x1f\x8b\x08"), "lz4": []byte("\x04\x22\x4d\x18"),

@@ -58,7 +58,7 @@ func TestSealAndOpen(t *testing.T) {
 }
 
 // Decryption fails for modified, truncated or moved ciphertext, and with another key.
-func TestRefusesWhatIsNotWhole(t *testing.T) {
+func TestCorruptCiphertextIsRefused(t *testing.T) {
 	at := clientkey.Place{Of: [16]byte{7}, Index: 3}
 	k := key(t, 1)
 	sealed := seal(t, k, bytes.Repeat([]byte("content "), 20_000), at)

@@ -19,7 +19,7 @@ func form(lines ...string) string { return strings.Join(lines, "\r\n") }
 
 const kind = "multipart/form-data; boundary=x"
 
-func TestHowClientsWriteForms(t *testing.T) {
+func TestClientFormVariants(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind, body string
 		fields     map[string]string
@@ -130,7 +130,7 @@ func TestTheLongestFields(t *testing.T) {
 }
 
 // Reading a truncated file returns an error, never io.EOF.
-func TestFilesCutOff(t *testing.T) {
+func TestTruncatedFiles(t *testing.T) {
 	whole := form("--x", `Content-Disposition: form-data; name="file"; filename="a"`, "", "content", "--x--")
 	for n := strings.Index(whole, "content"); n < len(whole)-2; n++ {
 		f, err := htmlform.Read(kind, strings.NewReader(whole[:n]))

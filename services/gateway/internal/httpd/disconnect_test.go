@@ -23,7 +23,7 @@ func (w working) Serve(ctx context.Context, _ *Request) *Response {
 func (working) Expect(context.Context, *Request) *Response { return nil }
 func (working) Fail(*Request, Problem) *Response           { return &Response{Status: 500} }
 
-func TestWorkEndsWithItsClient(t *testing.T) {
+func TestClientDisconnectCancelsTheRequest(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells that a client has gone")
 	}

@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
 )
 
-func TestEndsBeforeItAccepts(t *testing.T) {
+func TestShutdownBeforeFirstAccept(t *testing.T) {
 	lifecycletest.EndsBeforeItAccepts(t, func() func(context.Context, net.Listener) error {
 		return New(Config{Grace: time.Second}, answer{}, slog.New(slog.DiscardHandler)).Serve
 	})

@@ -17,7 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 )
 
-func TestSealedItems(t *testing.T) {
+func TestEncryptedItems(t *testing.T) {
 	const mark = "nobody else may read this"
 	root, rows := sealkey.New(), metatest.NewItems()
 	lines := []sealkey.Line{{ID: root.ID(), Key: &root}}

@@ -9,8 +9,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-// TestWhoMayDoWhat tries every operation as every principal, with and without bucket policies.
-func TestWhoMayDoWhat(t *testing.T) {
+// TestAuthorizationMatrix tries every operation as every principal, with and without bucket policies.
+func TestAuthorizationMatrix(t *testing.T) {
 	nobody := catalog.Key{ID: "GKNOBODY0001", Secret: "nobody-secret"}
 	operations := []struct {
 		head, body string
@@ -54,9 +54,9 @@ func TestWhoMayDoWhat(t *testing.T) {
 	}
 }
 
-// TestWhatIsDeniedIsDeniedHoweverItIsDone checks that a policy that denies K2V reads also denies
+// TestDenyCoversEquivalentOperations checks that a policy that denies K2V reads also denies
 // polls, and that a policy that denies deletes also denies deletes in a batch.
-func TestWhatIsDeniedIsDeniedHoweverItIsDone(t *testing.T) {
+func TestDenyCoversEquivalentOperations(t *testing.T) {
 	e := start(t, httpd.Config{})
 	for action, heads := range map[string]map[[2]string]bool{
 		"k2v:ReadItem": {

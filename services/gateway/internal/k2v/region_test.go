@@ -12,8 +12,8 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 )
 
-// TestHowRequestsAreSigned: K2V accepts any region, and only Signature Version 4.
-func TestHowRequestsAreSigned(t *testing.T) {
+// TestRequestSigning: K2V accepts any region, and only Signature Version 4.
+func TestRequestSigning(t *testing.T) {
 	e := start(t, httpd.Config{})
 	e.want(e.do("PUT /my_bucket/root?sort_key=a", "x"), http.StatusNoContent, "*")
 	for _, told := range []string{"us-east-1", "garage"} {

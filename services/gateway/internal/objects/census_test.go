@@ -9,9 +9,9 @@ import (
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// TestCensus checks that a scan of the metadata finds the object that references each block, for
+// TestMetadataScanFindsBlockOwners checks that a scan of the metadata finds the object that references each block, for
 // every form of manifest.
-func TestCensus(t *testing.T) {
+func TestMetadataScanFindsBlockOwners(t *testing.T) {
 	w := newWorld(t)
 	w.put(t, "inline", content0(testInline))
 	w.put(t, "short", content0(3*testBlock))

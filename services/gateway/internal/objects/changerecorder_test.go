@@ -39,9 +39,9 @@ func (w *world) pendingEvents(t *testing.T) (names []string, versions []string) 
 	return names, versions
 }
 
-// TestWhatIsTold checks that each change of an object yields one event per notification target,
+// TestOneEventPerChangeAndTarget checks that each change of an object yields one event per notification target,
 // regardless of how many rules match.
-func TestWhatIsTold(t *testing.T) {
+func TestOneEventPerChangeAndTarget(t *testing.T) {
 	var mode atomic.Uint32
 	w := newWorld(t, func(c *Config) {
 		c.Versioning = func(object.BucketID) Versioning { return Versioning(mode.Load()) }
@@ -74,9 +74,9 @@ func TestWhatIsTold(t *testing.T) {
 	}
 }
 
-// TestToldFromNowOn checks that a notification rule that is added during a write yields an event
+// TestNotificationAddedDuringAWrite checks that a notification rule that is added during a write yields an event
 // for that write, if the write commits under the new rules.
-func TestToldFromNowOn(t *testing.T) {
+func TestNotificationAddedDuringAWrite(t *testing.T) {
 	for _, mode := range []Versioning{Unversioned, Enabled} {
 		asked := 0
 		w := newWorld(t, func(c *Config) {
@@ -96,9 +96,9 @@ func TestToldFromNowOn(t *testing.T) {
 	}
 }
 
-// TestEventsOfSealedObjects checks that queued events reveal only the object keys and sizes of
+// TestEventsOfEncryptedObjects checks that queued events reveal only the object keys and sizes of
 // encrypted objects.
-func TestEventsOfSealedObjects(t *testing.T) {
+func TestEventsOfEncryptedObjects(t *testing.T) {
 	const mark = "nobody else may read this"
 	m := Metadata{ContentType: mark, User: map[string]string{"a": mark}}
 	small, large := []byte(mark), []byte(strings.Repeat(mark, 10_000))

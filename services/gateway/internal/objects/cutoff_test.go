@@ -18,9 +18,9 @@ func (hungBlocks) Write(ctx context.Context, _ blockapi.Owner, _ []byte, _ func(
 	return ctx.Err()
 }
 
-// TestLineIsCut checks that an upload that starts during a network partition fails with an error
+// TestUploadDuringNetworkPartition checks that an upload that starts during a network partition fails with an error
 // that gives the reason. An upload that has already stored a block is not aborted.
-func TestLineIsCut(t *testing.T) {
+func TestUploadDuringNetworkPartition(t *testing.T) {
 	cut := errors.New("cut off")
 	line, end := context.WithCancelCause(t.Context())
 	w := newWorld(t, func(c *Config) {

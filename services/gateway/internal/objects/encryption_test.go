@@ -90,7 +90,7 @@ func bodyMD5(data []byte) [16]byte {
 	return b.MD5()
 }
 
-func TestKeysThatDoNotFit(t *testing.T) {
+func TestWrongEncryptionKeys(t *testing.T) {
 	w, k := newEncryptedWorld(t), secret(t, 1)
 	w.hide(t, "hidden", content0(10), k)
 	w.put(t, "plain", content0(10))
@@ -212,7 +212,7 @@ func TestCopiesBetweenKeys(t *testing.T) {
 
 // Copying an object onto itself, with its content rewritten, does not overwrite a concurrent
 // change.
-func TestEncryptingWhatChanges(t *testing.T) {
+func TestEncryptingCopyKeepsConcurrentWrite(t *testing.T) {
 	w, k := newEncryptedWorld(t), secret(t, 1)
 	w.put(t, "k", content0(100))
 	w.rows.spoil(func(op string, _ metaapi.RowKey) error {

@@ -26,7 +26,7 @@ func sameSum(a, b Checksum) bool {
 }
 
 // Some clients abort a multipart upload that is already complete, before they delete its object.
-func TestAbortOfWhatHasEnded(t *testing.T) {
+func TestAbortOfFinishedUpload(t *testing.T) {
 	w := newWorld(t)
 	aborted, completed := w.create(t, "k"), w.create(t, "k")
 	part := w.part(t, "k", completed, 1, content0(30), "")
@@ -49,7 +49,7 @@ func TestAbortOfWhatHasEnded(t *testing.T) {
 }
 
 // Clients retry CompleteMultipartUpload after a timeout, while the first request is still running.
-func TestCompletionsAtOnce(t *testing.T) {
+func TestConcurrentCompletions(t *testing.T) {
 	w := newWorld(t)
 	id := w.create(t, "k")
 	parts := []CompletePart{w.part(t, "k", id, 1, content0(30), ""), w.part(t, "k", id, 2, content0(3), "")}

@@ -48,9 +48,9 @@ func TestAMarkerWithinACommonPrefixSkipsIt(t *testing.T) {
 	}
 }
 
-// TestUploadsOfAKeyAreListedAsTheyBegan checks the order for every page size, also if the listed
+// TestUploadsOfAKeyAreListedByStartTime checks the order for every page size, also if the listed
 // uploads are aborted between pages.
-func TestUploadsOfAKeyAreListedAsTheyBegan(t *testing.T) {
+func TestUploadsOfAKeyAreListedByStartTime(t *testing.T) {
 	for _, abort := range []bool{false, true} {
 		for limit := 1; limit < 15; limit++ {
 			w := newWorld(t)

@@ -41,7 +41,7 @@ func sealedBlock(t testing.TB, cfg *Config) int64 {
 }
 
 // The tests for plaintext objects also pass with encryption at rest.
-func TestSealedLikePlain(t *testing.T) {
+func TestEncryptedObjectsBehaveLikePlaintext(t *testing.T) {
 	sealWorlds = true
 	defer func() { sealWorlds = false }()
 	for name, f := range map[string]func(*testing.T){
@@ -49,7 +49,7 @@ func TestSealedLikePlain(t *testing.T) {
 		"part copy": TestUploadPartCopy, "checksums of copies": TestChecksumsOfCopies, "checksums of uploads": TestChecksumsOfUploads,
 		"conditions": TestWriteConditions, "read conditions": TestReadConditions, "list": TestListShowsWhatHeadDoes, "parts": TestListParts,
 		"versions": TestVersions, "listed versions": TestVersionsAreListed, "conditions on versions": TestConditionsOnVersions,
-		"completions": TestCompletionsAtOnce, "repeated": TestCompletionIsFinishedByTheNext, "refused": TestCompleteRefuses, "lost": TestLostBlocks,
+		"completions": TestConcurrentCompletions, "repeated": TestCompletionIsFinishedByTheNext, "refused": TestCompleteRefuses, "lost": TestLostBlocks,
 	} {
 		t.Run(name, f)
 	}
@@ -79,7 +79,7 @@ func (w *world) stored(t *testing.T) []byte {
 	return all.Bytes()
 }
 
-func TestNothingShowsOfSealedObjects(t *testing.T) {
+func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
 	w := newEncryptedWorld(t, func(c *Config) { c.Seals = ring(t, sealkey.New()) })
 	const mark = "nobody else may read this"
 	small, large := []byte(mark), []byte(strings.Repeat(mark, 10_000))
@@ -168,7 +168,7 @@ func TestMissingKey(t *testing.T) {
 
 // An encrypted data key and its metadata decrypt only for the object version that they were created
 // for.
-func TestMovedSealsAreNoticed(t *testing.T) {
+func TestMovedCiphertextIsDetected(t *testing.T) {
 	w := newEncryptedWorld(t, func(c *Config) { c.Seals = ring(t, sealkey.New()) })
 	for _, key := range []string{"a", "b"} {
 		w.put(t, key, content0(10))
@@ -228,7 +228,7 @@ func decoded(t *testing.T, v *metaapi.Value) (record.ObjectHead, record.ObjectBo
 
 // CopyObject converts between plaintext, SSE-C and encryption at rest. A copy of an object that is
 // encrypted at rest shares the original's blocks.
-func TestSealedCopies(t *testing.T) {
+func TestCopiesOfEncryptedObjects(t *testing.T) {
 	k := secret(t, 1)
 	for _, n := range []int{10, 200_000} {
 		w := newEncryptedWorld(t)

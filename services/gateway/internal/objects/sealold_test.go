@@ -143,7 +143,7 @@ func (w *world) allSealed(t *testing.T, want map[string]string) {
 	}
 }
 
-func TestOldVersionsAreSealed(t *testing.T) {
+func TestOldVersionsAreEncrypted(t *testing.T) {
 	for mode, versions := range map[Versioning]int{Unversioned: 0, Enabled: 150} { // enough versions that the older ones move into separate rows
 		w := oldWorld(t, &mode, versions)
 		if !bytes.Contains(w.stored(t), []byte(oldMark)) {
@@ -158,7 +158,7 @@ func TestOldVersionsAreSealed(t *testing.T) {
 
 // The gateway crashes before each write of the re-encryption in turn, and garbage is collected
 // immediately after each crash.
-func TestSealingIsCutShort(t *testing.T) {
+func TestInterruptedReencryption(t *testing.T) {
 	for n, died := 0, true; died; n++ {
 		mode := Enabled
 		w := oldWorld(t, &mode, 2)
@@ -192,7 +192,7 @@ func TestSealingIsCutShort(t *testing.T) {
 
 // A client changes the object before each step of the encryption in turn. The client's change
 // always survives.
-func TestSealingLosesNoWrite(t *testing.T) {
+func TestReencryptionLosesNoWrite(t *testing.T) {
 	tags := []Tag{{Key: "later", Value: "yes"}}
 	changes := map[string]func(w *world) error{
 		"put": func(w *world) error {
@@ -260,7 +260,7 @@ func (w *world) changeDuringSealing(t *testing.T, n int, change func()) (after m
 	return after
 }
 
-func TestWhatDoesNotReadBackStaysPlain(t *testing.T) {
+func TestFailedVerificationKeepsPlaintext(t *testing.T) {
 	mode := Enabled
 	w := oldWorld(t, &mode, 0)
 	want, old := w.clientView(t), map[object.Hash]bool{}
@@ -285,7 +285,7 @@ func TestWhatDoesNotReadBackStaysPlain(t *testing.T) {
 	w.allSealed(t, want)
 }
 
-func TestNamedKeysAndSealedTags(t *testing.T) {
+func TestNamedKeysAndEncryptedTags(t *testing.T) {
 	mode := Unversioned
 	w := oldWorld(t, &mode, 0)
 	for _, key := range []string{"inline", "history"} { // the plaintext tags of these objects get encrypted

@@ -12,7 +12,7 @@ import (
 // The release at commit aa9e205f restored a version from a backup under a new id, with the content
 // id of its original and without a separate row that describes the content. Such versions get
 // encrypted, whether or not their original still exists.
-func TestVersionsRestoredByEarlierReleasesAreSealed(t *testing.T) {
+func TestVersionsRestoredByEarlierReleasesAreEncrypted(t *testing.T) {
 	for _, named := range []bool{true, false} {
 		mode := Enabled
 		w := oldWorld(t, &mode, 0)

@@ -23,10 +23,10 @@ func (s slowBlocks) Write(ctx context.Context, owner blockapi.Owner, buf []byte,
 	return err
 }
 
-// TestLastBlocksOnASlowLine checks that a claim row protects an object's first blocks from garbage
+// TestLastBlocksOnASlowLink checks that a claim row protects an object's first blocks from garbage
 // collection while the last blocks are in flight. If the claim was not renewed in time, the object
 // is not committed.
-func TestLastBlocksOnASlowLine(t *testing.T) {
+func TestLastBlocksOnASlowLink(t *testing.T) {
 	for name, c := range map[string]struct {
 		takes  time.Duration
 		stored bool

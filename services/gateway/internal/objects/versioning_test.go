@@ -265,9 +265,9 @@ func (r admitting) Put(ctx context.Context, key metaapi.RowKey, v *metaapi.Value
 	return r.Rows.Put(ctx, key, v)
 }
 
-// TestGuardedMeanwhile checks that an unconditional write that began before versioning was enabled,
+// TestVersioningEnabledDuringAWrite checks that an unconditional write that began before versioning was enabled,
 // and commits much later, replaces no version.
-func TestGuardedMeanwhile(t *testing.T) {
+func TestVersioningEnabledDuringAWrite(t *testing.T) {
 	for _, deletes := range []bool{false, true} {
 		mode := Unversioned
 		w := versioned(t, &mode)

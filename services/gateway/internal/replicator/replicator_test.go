@@ -209,7 +209,7 @@ func comparedAt(ended time.Time) replication.State {
 	return replication.State{Mode: replication.Latest, Round: 1, Compared: &replication.Comparison{Round: 1, Mode: replication.Latest, Ended: ended}}
 }
 
-func TestAComparisonMakesGoodForAFullOutbox(t *testing.T) {
+func TestComparisonRecoversFromOutboxOverflow(t *testing.T) {
 	g := newFixture(t)
 	g.saveState(comparedAt(time.Now()))
 	r := g.replicator()
@@ -289,7 +289,7 @@ func (l *lateRemotes) Of(b object.BucketID, key string) []string {
 	return l.Replicator.Of(b, key)
 }
 
-func TestAWriteUnderWayIsNotedForANewTarget(t *testing.T) {
+func TestRunningWriteIsQueuedForANewTarget(t *testing.T) {
 	g := newFixture(t)
 	g.put(g.store(&lateRemotes{Replicator: g.replicator()}), "abc")
 	if w := g.status().Waiting; w.Changes != 1 || w.Bytes != 3 {
@@ -319,7 +319,7 @@ func (h *halfWritten) Update(ctx context.Context, key metaapi.RowKey, decide met
 	return h.Rows.Update(ctx, key, decide)
 }
 
-func TestANoteThatShowsBeforeItsWriteIsNotLost(t *testing.T) {
+func TestOutboxEntryVisibleBeforeItsWriteIsNotLost(t *testing.T) {
 	g := newFixture(t)
 	g.saveState(comparedAt(time.Now()))
 	g.put(g.store(g.replicator()), "early")
@@ -351,7 +351,7 @@ func TestARemovedTargetLeavesNoRows(t *testing.T) {
 	}
 }
 
-func TestTransfersShareTheRateOfTheHour(t *testing.T) {
+func TestTransfersShareTheScheduledRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the fake clock starts at midnight
 		rate, err := allowance.ParseRate("8Mbit", []string{"01-02=80Mbit", "02-03=0"})
 		if err != nil {
@@ -387,7 +387,7 @@ func TestARuleCanLeaveOutObjectsUnderNamedKeys(t *testing.T) {
 
 // Older builds identified a copy's original by its content id, and background encryption has
 // changed that id since.
-func TestAnOldMarkSurvivesEncryption(t *testing.T) {
+func TestLegacyOriginIDSurvivesEncryption(t *testing.T) {
 	o := &objects.Info{Location: objects.Location{VersionID: "null"}, Version: object.NewVersionID(), Modified: time.UnixMilli(1234), ETag: "aa"}
 	old := mark{version: "null-1234-" + object.NewVersionID().String()}
 	other := *o

@@ -57,7 +57,7 @@ func (a *answer) refused() bool {
 	return a.StatusCode == http.StatusForbidden || strings.Contains(a.body, "<Code>AccessDenied</Code>")
 }
 
-func TestDeletionOfManyIsJudgedOneByOne(t *testing.T) {
+func TestDeleteObjectsAuthorizesEachKey(t *testing.T) {
 	e := start(t, setup{})
 	entry := func(key, more string) string {
 		return "<Delete><Object><Key>" + key + "</Key>" + more + "</Object></Delete>"
@@ -139,10 +139,10 @@ func beginning(header ...string) variant {
 	return variant{http.MethodPost, "/photos/new?uploads", "", header}
 }
 
-// TestWhatIsDeniedIsDeniedHoweverItIsDone denies an effect by policy, and tries to achieve that
+// TestDenyCoversEquivalentOperations denies an effect by policy, and tries to achieve that
 // effect with several different requests. Requests that the policy does not cover must still
 // succeed.
-func TestWhatIsDeniedIsDeniedHoweverItIsDone(t *testing.T) {
+func TestDenyCoversEquivalentOperations(t *testing.T) {
 	e := start(t, setup{disksEncrypted: true})
 	for target, body := range map[string]string{
 		"/photos?ownershipControls": `<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>`,
@@ -203,9 +203,9 @@ func TestWhatIsDeniedIsDeniedHoweverItIsDone(t *testing.T) {
 	}
 }
 
-// TestUploadsInPartsMeetDemands: a multipart upload satisfies a policy's conditions with the
+// TestMultipartUploadsSatisfyPolicyConditions: a multipart upload satisfies a policy's conditions with the
 // headers of CreateMultipartUpload.
-func TestUploadsInPartsMeetDemands(t *testing.T) {
+func TestMultipartUploadsSatisfyPolicyConditions(t *testing.T) {
 	e := start(t, setup{disksEncrypted: true})
 	const upload = `{"Effect":"Deny","Action":"s3:PutObject","Resource":"arn:aws:s3:::photos/*","Condition":`
 	for condition, header := range map[string][]string{
@@ -252,8 +252,8 @@ func TestUploadsInPartsMeetDemands(t *testing.T) {
 	})
 }
 
-// TestFormsArePuts: policies evaluate a form's fields like the headers of a PUT.
-func TestFormsArePuts(t *testing.T) {
+// TestPostUploadsAreAuthorizedAsPuts: policies evaluate a form's fields like the headers of a PUT.
+func TestPostUploadsAreAuthorizedAsPuts(t *testing.T) {
 	e := start(t, setup{})
 	e.wants("lists", e.request(owner, http.MethodPut, "/photos?ownershipControls", []byte(`<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>`)), http.StatusOK)
 	const tags = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
@@ -278,8 +278,8 @@ func TestFormsArePuts(t *testing.T) {
 	}
 }
 
-// TestLimitsOfTheService: policies also restrict operations that need no existing bucket.
-func TestLimitsOfTheService(t *testing.T) {
+// TestPoliciesRestrictServiceOperations: policies also restrict operations that need no existing bucket.
+func TestPoliciesRestrictServiceOperations(t *testing.T) {
 	e := start(t, setup{})
 	const place = `<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>`
 	key := func(statement string) sender {

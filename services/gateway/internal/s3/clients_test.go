@@ -30,8 +30,8 @@ func parsePolicy(text string) *policy.Document {
 	return d
 }
 
-// TestKeysThatMayMakeNoBuckets: rclone calls CreateBucket before it writes to an existing bucket.
-func TestKeysThatMayMakeNoBuckets(t *testing.T) {
+// TestKeysWithoutCreateBucketPermission: rclone calls CreateBucket before it writes to an existing bucket.
+func TestKeysWithoutCreateBucketPermission(t *testing.T) {
 	e := start(t, setup{})
 	writer := catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
 	e.dir.keys[writer.ID], e.dir.keys[folderKey.ID] = &writer, &folderKey
@@ -71,9 +71,9 @@ func TestUploadsToALockedBucket(t *testing.T) {
 	e.request(owner, "PUT", "/photos/k", body, "X-Amz-Content-Sha256", sigv4.UnsignedPayload).want(t, "nothing", http.StatusBadRequest, "InvalidRequest")
 }
 
-// TestListOfABucket checks that a bucket's ACL grants access as long as ACLs are enabled and no
+// TestBucketACL checks that a bucket's ACL grants access as long as ACLs are enabled and no
 // policy denies the access.
-func TestListOfABucket(t *testing.T) {
+func TestBucketACL(t *testing.T) {
 	e := start(t, setup{})
 	anonymous := func(method, target, body string) int {
 		t.Helper()
@@ -125,9 +125,9 @@ func TestListOfABucket(t *testing.T) {
 	says(403, 403, 403, 403, 403)
 }
 
-// TestListsInAllNewBuckets: an operator can enable ACLs by default, for clients that do not set
+// TestACLsInAllNewBuckets: an operator can enable ACLs by default, for clients that do not set
 // Object Ownership.
-func TestListsInAllNewBuckets(t *testing.T) {
+func TestACLsInAllNewBuckets(t *testing.T) {
 	e := start(t, setup{acls: true})
 	for ownership, status := range map[string]int{"": 200, "BucketOwnerEnforced": 400} {
 		name, header := "/new"+strings.ToLower(ownership), []string{}
@@ -167,8 +167,8 @@ func TestRestrictedBuckets(t *testing.T) {
 	}
 }
 
-// TestRootsOfACompletion: older SDKs use another root element in CompleteMultipartUpload.
-func TestRootsOfACompletion(t *testing.T) {
+// TestCompleteMultipartUploadRootElements: older SDKs use another root element in CompleteMultipartUpload.
+func TestCompleteMultipartUploadRootElements(t *testing.T) {
 	e := start(t, setup{})
 	c := e.client(owner)
 	for root, status := range map[string]int{"CompleteMultipartUpload": http.StatusOK, "MultipartUpload": http.StatusOK, "Upload": http.StatusBadRequest} {
@@ -182,10 +182,10 @@ func TestRootsOfACompletion(t *testing.T) {
 	}
 }
 
-// TestWhatIsMissingInAFolder covers clients that check whether an object exists before they write
+// TestMissingObjectUnderAllowedPrefix covers clients that check whether an object exists before they write
 // it. An access key that is restricted to one prefix gets NoSuchKey under that prefix, and learns
 // nothing about other objects.
-func TestWhatIsMissingInAFolder(t *testing.T) {
+func TestMissingObjectUnderAllowedPrefix(t *testing.T) {
 	e := start(t, setup{})
 	e.dir.keys[folderKey.ID] = &folderKey
 	for target, code := range map[string]string{"/photos/in/x": "NoSuchKey", "/photos/in/": "NoSuchKey", "/photos/inner": "AccessDenied", "/photos/x": "AccessDenied"} {

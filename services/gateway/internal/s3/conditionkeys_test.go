@@ -198,9 +198,9 @@ func (e *edge) deny(action, condition string) {
 	e.allow(`{"Effect":"Deny","Principal":"*","Action":"` + action + `","Resource":["arn:aws:s3:::photos","arn:aws:s3:::photos/in/*"],"Condition":` + condition + `}`)
 }
 
-// TestPoliciesJudgeTheEffect checks every way of writing an object: the stored object must have the
+// TestPoliciesEvaluateEffectiveValues checks every way of writing an object: the stored object must have the
 // property that a policy requires, and must lack the property that a policy forbids.
-func TestPoliciesJudgeTheEffect(t *testing.T) {
+func TestPoliciesEvaluateEffectiveValues(t *testing.T) {
 	for _, c := range conditionCases() {
 		t.Run(c.key, func(t *testing.T) {
 			operand := strings.TrimPrefix(c.value, "a=")

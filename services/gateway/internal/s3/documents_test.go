@@ -13,9 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// TestABucketThatNeverHadAnythingSet reads the configurations that Terraform and test suites read
+// TestUnconfiguredBucket reads the configurations that Terraform and test suites read
 // from a new bucket, and deletes configurations that do not exist.
-func TestABucketThatNeverHadAnythingSet(t *testing.T) {
+func TestUnconfiguredBucket(t *testing.T) {
 	e := start(t, setup{})
 	put(t, e.client(owner), "k", "v")
 	for sub, want := range map[string]string{
@@ -65,7 +65,7 @@ func TestABucketThatNeverHadAnythingSet(t *testing.T) {
 	}
 }
 
-func TestPageSizesThatAreNone(t *testing.T) {
+func TestInvalidPageSizes(t *testing.T) {
 	e := start(t, setup{})
 	for query, message := range map[string]string{
 		"max-keys=many":         "Provided max-keys not an integer or within integer range</Message><ArgumentName>max-keys<",
@@ -122,9 +122,9 @@ func TestEachObjectIsItsOnlyVersion(t *testing.T) {
 	must[*sdk.DeleteBucketOutput](t)(c.DeleteBucket(ctx, &sdk.DeleteBucketInput{Bucket: aws.String(bucket)}))
 }
 
-// TestDocumentsAsPeopleWriteThem checks that XML bodies are accepted with byte order marks, other
+// TestHandwrittenDocuments checks that XML bodies are accepted with byte order marks, other
 // encodings, other namespaces and any order of elements.
-func TestDocumentsAsPeopleWriteThem(t *testing.T) {
+func TestHandwrittenDocuments(t *testing.T) {
 	e := start(t, setup{})
 	const inner = "<AllowedMethod>GET</AllowedMethod><AllowedOrigin>https://ä.test</AllowedOrigin><ID>ä</ID>"
 	const plain = "<CORSConfiguration><CORSRule>" + inner + "</CORSRule></CORSConfiguration>"

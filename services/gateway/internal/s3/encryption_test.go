@@ -14,9 +14,9 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 )
 
-// TestSealed checks that responses report whether Hangar encrypted each object, and that requests
+// TestServerSideEncryption checks that responses report whether Hangar encrypted each object, and that requests
 // for encryption are rejected while encryption at rest is not enabled.
-func TestSealed(t *testing.T) {
+func TestServerSideEncryption(t *testing.T) {
 	const name = "X-Amz-Server-Side-Encryption"
 	ring, err := seal.NewRing([]sealkey.Key{sealkey.New()})
 	if err != nil {

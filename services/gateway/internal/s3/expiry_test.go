@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// TestWhatClientsHearOfExpiry: responses state when lifecycle rules will expire an object or abort
+// TestExpirationHeaders: responses state when lifecycle rules will expire an object or abort
 // an upload.
-func TestWhatClientsHearOfExpiry(t *testing.T) {
+func TestExpirationHeaders(t *testing.T) {
 	e := start(t, setup{})
 	const rules = `<LifecycleConfiguration><Rule><ID>old logs</ID><Filter><Prefix>logs/</Prefix></Filter><Status>Enabled</Status><Expiration><Days>3</Days></Expiration>` +
 		`<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>`

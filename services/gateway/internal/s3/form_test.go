@@ -143,7 +143,7 @@ func TestFormOfTheSDK(t *testing.T) {
 	}
 }
 
-func TestFormFieldsAreWhatHeadersAreToAPut(t *testing.T) {
+func TestFormFieldsActAsPutHeaders(t *testing.T) {
 	e := start(t, setup{})
 	f := fields{
 		"Key", "k", "Content-Type", "image/${filename}", "cache-control", "no-cache", "Content-Disposition", `inline; filename="ä"`, "Content-Encoding", "br",
@@ -168,7 +168,7 @@ func TestFormFieldsAreWhatHeadersAreToAPut(t *testing.T) {
 	}
 }
 
-func TestWhatFollowsAForm(t *testing.T) {
+func TestPostUploadSuccessActions(t *testing.T) {
 	e := start(t, setup{})
 	const etag = `"9a0364b9e99bb480dd25e1f0284c8555"`
 	port := e.addr[strings.LastIndex(e.addr, ":"):]
@@ -264,7 +264,7 @@ func TestFormsThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoForm(t *testing.T) {
+func TestMalformedPostUploads(t *testing.T) {
 	e := start(t, setup{})
 	post := func(kind, body string) *answer {
 		r, err := http.NewRequest(http.MethodPost, "http://"+e.addr+"/photos", strings.NewReader(body))
@@ -319,7 +319,7 @@ func TestLargeForms(t *testing.T) {
 	}
 }
 
-func TestPagesSeeWhatBecameOfTheirForms(t *testing.T) {
+func TestPostUploadResponsesHaveCORSHeaders(t *testing.T) {
 	e := start(t, setup{})
 	e.share(`<AllowedMethod>POST</AllowedMethod><ExposeHeader>ETag</ExposeHeader>`)
 	good := append(fields{"key", "k"}, signPolicy(owner, soon, inPhotos, `{"key": "k"}`)...)

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestIgnoredLists: uploads with public-read succeed, but stay private until the bucket stops
+// TestIgnoredACLs: uploads with public-read succeed, but stay private until the bucket stops
 // ignoring ACLs.
-func TestIgnoredLists(t *testing.T) {
+func TestIgnoredACLs(t *testing.T) {
 	e := start(t, setup{lenient: true})
 	e.wants("a bucket", e.request(owner, "PUT", "/lists", nil), http.StatusOK)
 	e.wants("an upload with a list", e.request(owner, "PUT", "/lists/k", []byte("x"), "x-amz-acl", "public-read"), http.StatusOK)

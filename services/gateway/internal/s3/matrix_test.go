@@ -32,7 +32,7 @@ const (
 )
 
 // TestOperationsAreDocumented checks that the permission tables in docs/security.md match the code.
-// TestWhoMayDoWhat relies on those tables.
+// TestAuthorizationMatrix relies on those tables.
 func TestOperationsAreDocumented(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("| operation | action | right |\n|---|---|---|\n")
@@ -146,8 +146,8 @@ func (a *principal) may(o s3.Operation, state string) bool {
 	return by || a.folder && (o.Action == "s3:GetObject" || o.Action == "s3:PutObject")
 }
 
-// TestWhoMayDoWhat tries every operation as every principal, with and without policies.
-func TestWhoMayDoWhat(t *testing.T) {
+// TestAuthorizationMatrix tries every operation as every principal, with and without policies.
+func TestAuthorizationMatrix(t *testing.T) {
 	const all = `"Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::photos","arn:aws:s3:::photos/*"]`
 	for state, effect := range map[string]string{"none": "", "allow": "Allow", "deny": "Deny", "block": "Allow"} {
 		t.Run(state, func(t *testing.T) {
@@ -206,9 +206,9 @@ func (a *principal) try(t *testing.T, e *edge, o s3.Operation, state string) {
 	}
 }
 
-// TestAdditionsAreJudged denies each additional policy action (see impliedActions) in turn. An
+// TestImpliedActionsAreAuthorized denies each additional policy action (see impliedActions) in turn. An
 // operation must fail if it needs the denied action, and succeed otherwise.
-func TestAdditionsAreJudged(t *testing.T) {
+func TestImpliedActionsAreAuthorized(t *testing.T) {
 	const tags = `<CreateBucketConfiguration><Tags><Tag><Key>a</Key><Value>b</Value></Tag></Tags></CreateBucketConfiguration>`
 	asks := map[string][]string{ // triggered by a header or by the body
 		"s3:PutObjectTagging": {"X-Amz-Tagging", "a=b", "X-Amz-Tagging-Directive", "REPLACE"}, "s3:PutObjectAcl": {"X-Amz-Acl", "public-read"},

@@ -39,7 +39,7 @@ func (e *edge) wants(what string, a *answer, status int) {
 	}
 }
 
-func TestPictureShownToTheWorld(t *testing.T) {
+func TestPublicReadByPolicy(t *testing.T) {
 	e := start(t, setup{})
 	for _, key := range []string{"public/a.jpg", "private/b.jpg"} {
 		e.wants("put", e.request(owner, http.MethodPut, "/photos/"+key, []byte(key)), http.StatusOK)

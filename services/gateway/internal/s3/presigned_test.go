@@ -26,9 +26,9 @@ func (e *edge) link(method, key string, query url.Values, body string, header ..
 	return e.send(req)
 }
 
-// TestLinksWithHeadersInTheQuery covers the headers that SDKs move into the query when they presign
+// TestPresignedURLsWithHeadersInTheQuery covers the headers that SDKs move into the query when they presign
 // a URL, before the body is known.
-func TestLinksWithHeadersInTheQuery(t *testing.T) {
+func TestPresignedURLsWithHeadersInTheQuery(t *testing.T) {
 	e := start(t, setup{})
 	ofNothing := url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}, "x-amz-sdk-checksum-algorithm": {"CRC32"}, "x-id": {"PutObject"},
 		"Content-Type": {"image/png"}, "Content-MD5": {"1B2M2Y8AsgTpgAmY7PhCfg=="}, "Cache-Control": {"no-store"}, "x-amz-meta-a": {"b"}}
@@ -53,7 +53,7 @@ func TestLinksWithHeadersInTheQuery(t *testing.T) {
 	e.link("PUT", "k", nil, "body", "Content-MD5", "1B2M2Y8AsgTpgAmY7PhCfg==").want(t, "MD5 as a header", 400, "BadDigest")
 }
 
-func TestLinksWithConditions(t *testing.T) {
+func TestPresignedURLsWithConditions(t *testing.T) {
 	e := start(t, setup{})
 	once := url.Values{"If-None-Match": {"*"}}
 	if a := e.link("PUT", "once", once, "first"); a.StatusCode != http.StatusOK {
@@ -68,9 +68,9 @@ func TestLinksWithConditions(t *testing.T) {
 	}
 }
 
-// TestLinkToCopy covers a presigned CopyObject: the Go SDK puts the copy source header into the
+// TestPresignedCopy covers a presigned CopyObject: the Go SDK puts the copy source header into the
 // query, with different capitalization.
-func TestLinkToCopy(t *testing.T) {
+func TestPresignedCopy(t *testing.T) {
 	e := start(t, setup{})
 	put(t, e.client(owner), "from", "content")
 	if a := e.link("PUT", "to", url.Values{"X-Amz-Copy-Source": {"photos/from"}}, ""); !strings.Contains(a.body, "CopyObjectResult") {
@@ -188,9 +188,9 @@ func TestEncryptedDisks(t *testing.T) {
 	must[*sdk.DeleteBucketEncryptionOutput](t)(c.DeleteBucketEncryption(ctx, &sdk.DeleteBucketEncryptionInput{Bucket: aws.String(bucket)}))
 }
 
-// TestErrorsSayWhatTheyAreAbout checks the elements of error documents that clients read besides
+// TestErrorsNameTheirResource checks the elements of error documents that clients read besides
 // the message.
-func TestErrorsSayWhatTheyAreAbout(t *testing.T) {
+func TestErrorsNameTheirResource(t *testing.T) {
 	e := start(t, setup{})
 	wrong := owner
 	wrong.Secret = "guess"

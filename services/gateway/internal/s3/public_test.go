@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// TestObjectsShownByTheirLists: anonymous callers can read objects with the ACL public-read, and
+// TestPublicReadByObjectACL: anonymous callers can read objects with the ACL public-read, and
 // learn nothing about other objects.
-func TestObjectsShownByTheirLists(t *testing.T) {
+func TestPublicReadByObjectACL(t *testing.T) {
 	e := start(t, setup{})
 	e.request(owner, "PUT", "/photos/shown", []byte("v"), "X-Amz-Acl", "public-read").want(t, "lists are off", 400, "AccessControlListNotSupported")
 	change := func(f func(*catalog.Bucket)) {
@@ -74,9 +74,9 @@ func TestObjectsShownByTheirLists(t *testing.T) {
 	}
 }
 
-// TestListersLearnOfMissingObjects: if anyone may list a bucket, a missing object yields 404 as at
+// TestListPermissionRevealsMissingObjects: if anyone may list a bucket, a missing object yields 404 as at
 // AWS, and a private object still yields 403.
-func TestListersLearnOfMissingObjects(t *testing.T) {
+func TestListPermissionRevealsMissingObjects(t *testing.T) {
 	e := start(t, setup{})
 	b := *e.dir.buckets[bucket]
 	b.Ownership = setting.ObjectWriter

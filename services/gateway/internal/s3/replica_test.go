@@ -123,7 +123,7 @@ func TestReplicasKeepIDsAndOrder(t *testing.T) {
 	e.wantVersions(local, uuidC, "null", ofHangar)
 }
 
-func TestReplicaSentAtOnceIsStoredOnce(t *testing.T) {
+func TestReplicaSentConcurrentlyIsStoredOnce(t *testing.T) {
 	e := replicaTarget(t, objects.Config{})
 	body := bytes.Repeat([]byte("long "), 20_000)
 	var senders sync.WaitGroup
@@ -157,7 +157,7 @@ func TestReplicasReplaceNoNullVersion(t *testing.T) {
 	}
 }
 
-func TestReplicasNeedARightOfTheirOwn(t *testing.T) {
+func TestReplicasNeedReplicationPermission(t *testing.T) {
 	e := replicaTarget(t, objects.Config{})
 	writer := catalog.Key{ID: "GKWRITER0001", Secret: "writer-secret"}
 	e.dir.keys[writer.ID] = &writer

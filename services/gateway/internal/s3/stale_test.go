@@ -114,8 +114,8 @@ func TestStaleReads(t *testing.T) {
 	}
 }
 
-// TestWhatMayBeStale: only read operations may use stale data.
-func TestWhatMayBeStale(t *testing.T) {
+// TestOperationsThatAllowStaleReads: only read operations may use stale data.
+func TestOperationsThatAllowStaleReads(t *testing.T) {
 	for _, o := range s3.Operations() {
 		shows := strings.HasPrefix(o.Op, "Get") || strings.HasPrefix(o.Op, "Head") || strings.HasPrefix(o.Op, "List")
 		if o.StaleOK && (!shows || !slices.Contains([]string{http.MethodGet, http.MethodHead}, o.Method)) {

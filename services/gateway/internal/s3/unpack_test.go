@@ -70,8 +70,8 @@ func TestUnpack(t *testing.T) {
 	}
 }
 
-// TestUnpackIsJudged: each file of an archive is authorized like a separate PUT.
-func TestUnpackIsJudged(t *testing.T) {
+// TestUnpackIsAuthorized: each file of an archive is authorized like a separate PUT.
+func TestUnpackIsAuthorized(t *testing.T) {
 	e := start(t, setup{})
 	if a := e.request(owner, "PUT", "/photos?policy", []byte(`{"Version":"2012-10-17","Statement":[
 		{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::photos/closed/*"},
@@ -95,9 +95,9 @@ func TestUnpackIsJudged(t *testing.T) {
 	}
 }
 
-// TestUnpackNothingThatWasChanged: if an archive's signature does not match, none of its files is
+// TestUnpackRefusesModifiedArchives: if an archive's signature does not match, none of its files is
 // stored.
-func TestUnpackNothingThatWasChanged(t *testing.T) {
+func TestUnpackRefusesModifiedArchives(t *testing.T) {
 	e := start(t, setup{})
 	sum := sha256.Sum256(tarred(t, "good", "x"))
 	if a := e.request(owner, "PUT", "/photos/x.tar", tarred(t, "evil", "x"), unpack, "true", "X-Amz-Content-Sha256", hex.EncodeToString(sum[:])); a.StatusCode != http.StatusBadRequest {

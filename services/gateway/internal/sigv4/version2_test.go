@@ -74,7 +74,7 @@ func version2Link(t *testing.T, method, path string, query url.Values, ends time
 	return r
 }
 
-func TestVersion2Links(t *testing.T) {
+func TestVersion2PresignedURLs(t *testing.T) {
 	v := version2Verifier(testTime)
 	later := testTime.Add(time.Hour)
 	link := func() *Request {

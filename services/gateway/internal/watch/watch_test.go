@@ -12,9 +12,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
-// TestWatchersHearOfOtherGateways checks, over a real NATS server, that a watcher at one gateway
+// TestWatchersReceiveChangesFromOtherGateways checks, over a real NATS server, that a watcher at one gateway
 // receives changes made at another gateway. No changes are sent while no gateway has a watcher.
-func TestWatchersHearOfOtherGateways(t *testing.T) {
+func TestWatchersReceiveChangesFromOtherGateways(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -228,9 +228,9 @@ func TestManyVersionsExpireAtOnce(t *testing.T) {
 	}
 }
 
-// TestEachVersionIsTold checks that an event is queued for each version that a rule deletes, and
+// TestEachExpiredVersionSendsAnEvent checks that an event is queued for each version that a rule deletes, and
 // for the delete marker that the same write creates.
-func TestEachVersionIsTold(t *testing.T) {
+func TestEachExpiredVersionSendsAnEvent(t *testing.T) {
 	w := newWorld(t)
 	b := w.bucket(setting.Enabled, setting.LifecycleRule{ID: "o", Enabled: true, ExpireAfterDays: 1, NoncurrentDays: 1})
 	to := setting.Target{Kind: setting.WebhookTarget, Name: "orders"}

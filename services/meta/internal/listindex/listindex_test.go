@@ -219,9 +219,9 @@ func numbered(from, to int) (names []string) {
 	return names
 }
 
-// TestAPageCostsWhatItShows checks that a listing reads only a few more keys than it returns,
+// TestListingReadsFewExtraKeys checks that a listing reads only a few more keys than it returns,
 // however many rows were deleted and in whatever order.
-func TestAPageCostsWhatItShows(t *testing.T) {
+func TestListingReadsFewExtraKeys(t *testing.T) {
 	const rows = 3000
 	for name, order := range map[string]func([]string){
 		"in order":  func([]string) {},

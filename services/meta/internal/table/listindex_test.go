@@ -53,9 +53,9 @@ func checkListIndex(t *testing.T, n *node) {
 	}
 }
 
-// TestListingsByRoll checks that listings from the index match the rows after deletes, a restart,
+// TestListingsByIndex checks that listings from the index match the rows after deletes, a restart,
 // writes by a release without the index, and corruption of the index.
-func TestListingsByRoll(t *testing.T) {
+func TestListingsByIndex(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, openStore(t, dir))
 	rng := rand.New(rand.NewPCG(3, 4))

@@ -226,9 +226,9 @@ func (n *node) writeSomething(r *rand.Rand, epoch uint64, at int64) error {
 	return err
 }
 
-// TestTotalsGiveUp checks that a caller of Total returns at the caller's deadline, even if another
+// TestTotalsRespectTheDeadline checks that a caller of Total returns at the caller's deadline, even if another
 // caller's scan of the counters is still running.
-func TestTotalsGiveUp(t *testing.T) {
+func TestTotalsRespectTheDeadline(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, openStore(t, dir))
 	for i := range 2000 {

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestPollSaysWhy: after a timeout, Poll returns the step's last error instead of the context's
+// TestPollReportsTheCause: after a timeout, Poll returns the step's last error instead of the context's
 // error.
-func TestPollSaysWhy(t *testing.T) {
+func TestPollReportsTheCause(t *testing.T) {
 	why := errors.New("no node yet")
 	ctx, cancel := context.WithCancel(t.Context())
 	tries := 0

@@ -80,8 +80,8 @@ func makeAll(dir string) error {
 	return secrets.Make(secrets.Options{Dir: dir, Owner: -1, S3Endpoint: "http://hangar:3900"})
 }
 
-// TestSecretsAreThoseOfAFolder: a second run finds the secrets that the first run created.
-func TestSecretsAreThoseOfAFolder(t *testing.T) {
+// TestSecretsMirrorADirectory: a second run finds the secrets that the first run created.
+func TestSecretsMirrorADirectory(t *testing.T) {
 	s, api := start(t)
 	must(t, Update(t.Context(), api, "hangar", makeAll))
 	if want := []string{"hangar-credentials", "hangar-nats", "hangar-admin", "hangar-meta", "hangar-blocks", "hangar-gateway", "hangar-s3"}; !slices.Equal(s.order, want) {
@@ -105,8 +105,8 @@ func TestSecretsAreThoseOfAFolder(t *testing.T) {
 	}
 }
 
-// TestAnUpdateThatWasCutShortIsRepeated interrupts an update at each Secret in turn.
-func TestAnUpdateThatWasCutShortIsRepeated(t *testing.T) {
+// TestInterruptedUpdateIsRepeated interrupts an update at each Secret in turn.
+func TestInterruptedUpdateIsRepeated(t *testing.T) {
 	for _, f := range folders {
 		s, api := start(t)
 		s.refuse = "hangar-" + f.name
@@ -127,7 +127,7 @@ func TestAnUpdateThatWasCutShortIsRepeated(t *testing.T) {
 	}
 }
 
-func TestAChangeOfSomebodyElseIsNotOverwritten(t *testing.T) {
+func TestConcurrentChangeIsNotOverwritten(t *testing.T) {
 	s, api := start(t)
 	must(t, Update(t.Context(), api, "hangar", makeAll))
 	err := Update(t.Context(), api, "hangar", func(dir string) error {
@@ -141,7 +141,7 @@ func TestAChangeOfSomebodyElseIsNotOverwritten(t *testing.T) {
 	}
 }
 
-func TestNothingIsKeptOfAChangeThatFails(t *testing.T) {
+func TestFailedChangeStoresNothing(t *testing.T) {
 	s, api := start(t)
 	no := errors.New("no")
 	if err := Update(t.Context(), api, "hangar", func(string) error { return no }); !errors.Is(err, no) || len(s.secrets) > 0 {

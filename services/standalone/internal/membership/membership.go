@@ -81,7 +81,7 @@ func (o Options) zone(n *machines.Network) string {
 // Join needs no Options.Telemetry, and may be repeated.
 func Join(ctx context.Context, o Options, r machines.Request) error {
 	if _, err := recovery.Find(o.Dir); err == nil && !machines.HasState(o.Dir) {
-		return fmt.Errorf("%s holds a store of its own, which cannot become part of another: choose an empty folder, then copy its buckets with hangar import", o.Dir)
+		return fmt.Errorf("%s already contains a store, which cannot be merged into another: choose an empty directory, then copy the buckets with hangar import", o.Dir)
 	}
 	notify := func(line string) { fmt.Fprintln(o.Out, line) }
 	return machines.Join(ctx, o.network(), r, notify, func(a machines.Access) error {

@@ -14,8 +14,8 @@ import (
 
 var update = flag.Bool("update", false, "write the table of docs/operations/minio-server.md instead of comparing it")
 
-// TestTable checks that the table in docs/operations/minio-server.md matches the code.
-func TestTable(t *testing.T) {
+// TestSettingsTableMatchesTheManual checks that the table in docs/operations/minio-server.md matches the code.
+func TestSettingsTableMatchesTheManual(t *testing.T) {
 	const path, begin, end = "../../../../docs/operations/minio-server.md", "<!-- settings -->\n", "<!-- end -->\n"
 	have, err := os.ReadFile(path)
 	if err != nil {
@@ -63,7 +63,7 @@ func secret(t *testing.T, content string) string {
 	return path
 }
 
-func TestHowComposeFilesStartMinIO(t *testing.T) {
+func TestCommandLinesFromComposeFiles(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	both := []string{"MINIO_ROOT_USER=admin", "MINIO_ROOT_PASSWORD=password"}
 	for name, c := range map[string]struct {
@@ -111,7 +111,7 @@ func TestHowComposeFilesStartMinIO(t *testing.T) {
 	}
 }
 
-func TestWhatMeansNothingIsNamed(t *testing.T) {
+func TestIgnoredSettingsAreReported(t *testing.T) {
 	s, err := Read(strings.Fields("server /data --ftp address=:21"), []string{"MINIO_UPDATE=off", "MINIO_KMS_KES_ENDPOINT=x", "MINIO_EMPTY=", "PATH=/bin"})
 	if err != nil || !slices.Contains(s.Notices, "Ignored by Hangar: --ftp, MINIO_KMS_KES_ENDPOINT, MINIO_UPDATE") {
 		t.Errorf("%q, %v", s.Notices, err)
@@ -149,7 +149,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func TestErrorsNameWhatMinIOWasTold(t *testing.T) {
+func TestErrorsUseMinIOSettingNames(t *testing.T) {
 	s, err := Read([]string{"server", "/data", "--address", "x"}, []string{"MINIO_ROOT_USER=a", "MINIO_ROOT_PASSWORD=password"})
 	if err != nil {
 		t.Fatal(err)
@@ -182,9 +182,9 @@ func TestFolders(t *testing.T) {
 	}
 }
 
-// TestPlace checks that Place finds the data directory in any order of the drives, and creates no
+// TestPlaceFindsTheDataDirectory checks that Place finds the data directory in any order of the drives, and creates no
 // second store beside existing blocks.
-func TestPlace(t *testing.T) {
+func TestPlaceFindsTheDataDirectory(t *testing.T) {
 	a, b := t.TempDir(), t.TempDir()
 	for _, drives := range [][]string{{a, b}, {b, a}} {
 		l, err := Place(drives)

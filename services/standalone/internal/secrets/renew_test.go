@@ -75,9 +75,9 @@ func TestACertificateGetsTheNamesItLacks(t *testing.T) {
 	}
 }
 
-// TestARenewalThatWasCutShortIsRepeated: the process died after it wrote the new certificate and
+// TestInterruptedRenewalIsRepeated: the process died after it wrote the new certificate and
 // before it wrote the key.
-func TestARenewalThatWasCutShortIsRepeated(t *testing.T) {
+func TestInterruptedRenewalIsRepeated(t *testing.T) {
 	dir := t.TempDir()
 	must(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
 	old, err := os.ReadFile(filepath.Join(dir, "gateway/tls.key"))
@@ -90,7 +90,7 @@ func TestARenewalThatWasCutShortIsRepeated(t *testing.T) {
 	}
 }
 
-func TestAnEarlierPasswordHoldsForAWhile(t *testing.T) {
+func TestPreviousPasswordHasAGracePeriod(t *testing.T) {
 	dir := t.TempDir()
 	must(t, Make(Options{Dir: dir, Owner: -1}))
 	read := func(name string) string {

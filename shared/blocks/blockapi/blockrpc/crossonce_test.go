@@ -112,9 +112,9 @@ func eventually(t *testing.T, what string, is func() bool) {
 	}
 }
 
-// TestASlowLineIsCrossedOnce checks that each block is sent to only one remote zone, and that the
+// TestSlowLinkIsCrossedOnce checks that each block is sent to only one remote zone, and that the
 // third zone fetches the block from that remote zone rather than from the writer's zone.
-func TestASlowLineIsCrossedOnce(t *testing.T) {
+func TestSlowLinkIsCrossedOnce(t *testing.T) {
 	t.Parallel()
 	const size, blocks = 200_000, 12
 	var sent putCounter
@@ -171,9 +171,9 @@ func TestAShortSilenceCostsNothing(t *testing.T) {
 	}
 }
 
-// TestQuickLinesCarryAllCopies checks that the writer sends all three copies itself if the links
+// TestFastLinksCarryAllReplicas checks that the writer sends all three copies itself if the links
 // are fast.
-func TestQuickLinesCarryAllCopies(t *testing.T) {
+func TestFastLinksCarryAllReplicas(t *testing.T) {
 	t.Parallel()
 	c := threeZones(t, 0, same)
 	eventually(t, "three copies by the writer", func() bool {
@@ -192,9 +192,9 @@ func TestQuickLinesCarryAllCopies(t *testing.T) {
 	})
 }
 
-// TestOnceWhateverHappens checks, under several faults, that an acknowledged block is on a majority
+// TestForwardedBlocksReachAQuorumUnderFaults checks, under several faults, that an acknowledged block is on a majority
 // of replicas. Every other working replica must have the block, or have been asked to fetch it.
-func TestOnceWhateverHappens(t *testing.T) {
+func TestForwardedBlocksReachAQuorumUnderFaults(t *testing.T) {
 	t.Parallel()
 	nothing := func(*cluster) {}
 	for name, test := range map[string]struct {

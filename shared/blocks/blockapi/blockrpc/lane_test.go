@@ -61,15 +61,15 @@ func direct(t *testing.T, size, replicas int, o blockrpc.Options) (*cluster, []*
 	}
 }
 
-// TestStoreConformancePastNATS runs the conformance suite on direct connections.
-func TestStoreConformancePastNATS(t *testing.T) {
+// TestStoreConformanceOverDirectConnections runs the conformance suite on direct connections.
+func TestStoreConformanceOverDirectConnections(t *testing.T) {
 	c, _ := direct(t, 3, 3, blockrpc.Options{})
 	blocktest.RunStore(t, func(*testing.T) blockapi.Store { return c })
 }
 
-// TestBadLines cuts connections and flips bits in transit. Every acknowledged block must be stored,
+// TestFaultyLinks cuts connections and flips bits in transit. Every acknowledged block must be stored,
 // and no read may return wrong data.
-func TestBadLines(t *testing.T) {
+func TestFaultyLinks(t *testing.T) {
 	for name, spoil := range map[string]func(l *rpctest.Line){
 		"cut":     func(l *rpctest.Line) { l.Cut.Store(150_000) },
 		"damaged": func(l *rpctest.Line) { l.Damage.Store(200_000) },
@@ -114,9 +114,9 @@ func throughBadLines(t *testing.T, c *cluster) {
 	}
 }
 
-// TestOneSlowLine checks that one slow replica does not slow writers down. Writers skip the slow
+// TestOneSlowLink checks that one slow replica does not slow writers down. Writers skip the slow
 // replica rather than flood its link.
-func TestOneSlowLine(t *testing.T) {
+func TestOneSlowLink(t *testing.T) {
 	const block, rate = 100_000, 1_000_000
 	c, lines := direct(t, 3, 3, blockrpc.Options{StragglerBytes: 5 * block})
 	lines[0].Rate.Store(rate)
@@ -132,9 +132,9 @@ func TestOneSlowLine(t *testing.T) {
 	}
 }
 
-// TestTwoSlowLines checks writes that need a slow replica for their quorum. No block is sent twice
+// TestTwoSlowLinks checks writes that need a slow replica for their quorum. No block is sent twice
 // over a link. A write that times out fails with Overloaded, not Unavailable.
-func TestTwoSlowLines(t *testing.T) {
+func TestTwoSlowLinks(t *testing.T) {
 	const block, rate, writers = 50_000, 500_000, 20
 	c, lines := direct(t, 3, 3, blockrpc.Options{StragglerBytes: 2 * block, WriteTimeout: time.Second})
 	before := throttle(lines[:2], rate)

@@ -7,8 +7,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestBlocksAreReadAtHome checks that reads prefer the local zone over a link that may be slow.
-func TestBlocksAreReadAtHome(t *testing.T) {
+// TestBlocksAreReadFromTheLocalZone checks that reads prefer the local zone over a link that may be slow.
+func TestBlocksAreReadFromTheLocalZone(t *testing.T) {
 	home, unknown, slow, quick := object.NewNodeID(), object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
 	h := newHealth(func(n object.NodeID) bool { return n != home })
 	first := func() object.NodeID {

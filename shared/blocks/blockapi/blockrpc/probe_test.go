@@ -34,7 +34,7 @@ func (a answering) Call(ctx context.Context, to rpc.Target, _ rpc.Message) (rpc.
 	}
 }
 
-func TestRollCall(t *testing.T) {
+func TestProbeDetectsUnresponsiveReceiver(t *testing.T) {
 	const ms = time.Millisecond
 	for name, test := range map[string]struct {
 		chosen, other time.Duration

@@ -15,10 +15,10 @@ import (
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// TestSlowLinesTakeTheirTime checks that timeouts apply only to transfers without progress. A block
+// TestSlowLinksDoNotTimeOut checks that timeouts apply only to transfers without progress. A block
 // that takes longer than every timeout must be sent only once and must arrive, as must the blocks
 // queued behind it.
-func TestSlowLinesTakeTheirTime(t *testing.T) {
+func TestSlowLinksDoNotTimeOut(t *testing.T) {
 	t.Parallel()
 	const block, rate, limit, writers = 500_000, 150_000, 2 * time.Second, 2
 	c, lines := direct(t, 3, 3, blockrpc.Options{WriteTimeout: limit, AttemptTimeout: limit, StragglerBytes: block})
@@ -39,8 +39,8 @@ func TestSlowLinesTakeTheirTime(t *testing.T) {
 	sentOnce(t, lines[:2], before, writers, block)
 }
 
-// TestLinesThatStandStill checks that a write fails if the links carry no data.
-func TestLinesThatStandStill(t *testing.T) {
+// TestStalledLinks checks that a write fails if the links carry no data.
+func TestStalledLinks(t *testing.T) {
 	t.Parallel()
 	const limit = 2 * time.Second
 	c, lines := direct(t, 3, 3, blockrpc.Options{WriteTimeout: limit, AttemptTimeout: limit})

@@ -27,9 +27,9 @@ func (oldVersionPeer) Call(_ context.Context, _ rpc.Target, m rpc.Message) (rpc.
 	return rpc.Message{Head: head}, err
 }
 
-// TestAnEarlierNodeHasNoSum checks that an older node's answer to a Sum request is not mistaken for
+// TestOlderNodeDoesNotSupportSum checks that an older node's answer to a Sum request is not mistaken for
 // the digest of an empty node. The older node's answer covers a different range of block hashes.
-func TestAnEarlierNodeHasNoSum(t *testing.T) {
+func TestOlderNodeDoesNotSupportSum(t *testing.T) {
 	c, err := NewClient(oldVersionPeer{}, func() *layout.Ring { return nil }, Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -7,9 +7,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestAnUploadChangesZonesOnlyForMuch checks that a running upload switches only to a much faster
+// TestUploadSwitchesOnlyToAMuchFasterZone checks that a running upload switches only to a much faster
 // or unmeasured zone, because both zones share the uplink during a switch.
-func TestAnUploadChangesZonesOnlyForMuch(t *testing.T) {
+func TestUploadSwitchesOnlyToAMuchFasterZone(t *testing.T) {
 	for rate, changes := range map[float64]bool{0: true, 120_000: false, 300_000: true} {
 		h, present, other := newHealth(func(object.NodeID) bool { return true }), object.NewNodeID(), object.NewNodeID()
 		h.target = remoteTarget{node: present, began: time.Now().Add(-2 * targetLifetime)}

@@ -8,9 +8,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestABlockMayWaitForASlowLine checks that a write counts as progressing while it waits for a slow
+// TestBlockMayWaitForASlowLink checks that a write counts as progressing while it waits for a slow
 // link. The node in the local zone is idle during that wait, and must not count as stalled.
-func TestABlockMayWaitForASlowLine(t *testing.T) {
+func TestBlockMayWaitForASlowLink(t *testing.T) {
 	home, second, third := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
 	h, q := newHealth(func(n object.NodeID) bool { return n != home }), newQuorum([]layout.ReplicaSet{{home, second, third}}, false)
 	h.record(second).flying = 4 << 20

@@ -61,7 +61,7 @@ func standIn(t *testing.T) keyservice.Config {
 	}
 }
 
-func TestWrappedKeysComeBack(t *testing.T) {
+func TestWrappedKeyRoundTrip(t *testing.T) {
 	c, k := standIn(t), sealkey.New()
 	for _, service := range []string{sealkey.KES, sealkey.Vault} {
 		wrapped, err := c.Wrap(t.Context(), service, "hangar", k)
@@ -86,7 +86,7 @@ func TestWrappedKeysComeBack(t *testing.T) {
 	}
 }
 
-func TestRefusalsSayWhy(t *testing.T) {
+func TestRefusalsNameTheCause(t *testing.T) {
 	good := standIn(t)
 	noToken, noCert, noCA := good, good, good
 	noToken.VaultToken, noCert.Cert, noCert.Key, noCA.CA = "", "", "", ""

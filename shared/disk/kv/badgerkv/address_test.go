@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/freespace"
 )
 
-func TestAddressesRunOutAsDisksDo(t *testing.T) {
+func TestAddressSpaceLimitsFreeSpace(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "table"), make([]byte, 8<<20), 0o600); err != nil {
 		t.Fatal(err)

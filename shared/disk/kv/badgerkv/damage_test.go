@@ -158,9 +158,9 @@ func corruptBytes(t *testing.T, path string, rnd *rand.Rand, seen bool) (how str
 	return fmt.Sprintf("%s: %d bytes changed at %d of %d", filepath.Base(path), len(noise), at, len(data))
 }
 
-// TestDamageIsNeverAbsence corrupts a random file of a closed store. After reopening, the store
+// TestCorruptionIsNeverReportedAsNotFound corrupts a random file of a closed store. After reopening, the store
 // must give no wrong answer.
-func TestDamageIsNeverAbsence(t *testing.T) {
+func TestCorruptionIsNeverReportedAsNotFound(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
@@ -237,9 +237,9 @@ func TestDamageWhileOpen(t *testing.T) {
 	}
 }
 
-// TestUsedByAnOlderProgram opens a store after it was used by an older release, which does not
+// TestUsedByAnOlderRelease opens a store after it was used by an older release, which does not
 // update tables.json.
-func TestUsedByAnOlderProgram(t *testing.T) {
+func TestUsedByAnOlderRelease(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(4, 2))
 	dir := t.TempDir()
 	list := filepath.Join(dir, "tables.json")
@@ -320,9 +320,9 @@ func TestDamagedLogs(t *testing.T) {
 	}
 }
 
-// TestRotIsNoticed corrupts a table without changing its modification time, as bit rot does. Open
+// TestBitRotIsDetected corrupts a table without changing its modification time, as bit rot does. Open
 // does not detect such corruption, but the first read of the corrupt block must detect it.
-func TestRotIsNoticed(t *testing.T) {
+func TestBitRotIsDetected(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))

@@ -13,9 +13,9 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 
-// TestRemovedFilesComeBack removes files of an open store. The store must keep working, and have
+// TestRemovedFilesAreRestored removes files of an open store. The store must keep working, and have
 // all its data when it is opened again.
-func TestRemovedFilesComeBack(t *testing.T) {
+func TestRemovedFilesAreRestored(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux: removed files are found through /proc")
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // Shrink frees the space of deleted values, although no further writes trigger a compaction.
-func TestShrinkFreesWhatWasDeleted(t *testing.T) {
+func TestShrinkFreesDeletedData(t *testing.T) {
 	s, err := Open(t.TempDir(), Options{MemTableBytes: 4 << 20, NoSync: true, ReserveBytes: 1})
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 func stopSizePolling(db *badger.DB) (done bool) {
 	closer := reflect.ValueOf(db).Elem().FieldByName("closers").FieldByName("updateSize")
 	if !closer.IsValid() || closer.Type() != reflect.TypeFor[*z.Closer]() {
-		return false // a different version of Badger, with which TestLeaveAlone fails
+		return false // a different version of Badger, with which TestStopSizePolling fails
 	}
 	(*z.Closer)(closer.UnsafePointer()).Signal()
 	return true

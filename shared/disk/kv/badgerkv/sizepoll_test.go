@@ -6,9 +6,9 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// TestLeaveAlone fails if a new version of Badger has moved the private field that stopSizePolling
+// TestStopSizePolling fails if a new version of Badger has moved the private field that stopSizePolling
 // uses.
-func TestLeaveAlone(t *testing.T) {
+func TestStopSizePolling(t *testing.T) {
 	db, err := badger.Open(badger.DefaultOptions(t.TempDir()).WithLogger(nil))
 	if err != nil {
 		t.Fatal(err)

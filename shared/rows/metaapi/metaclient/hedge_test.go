@@ -10,9 +10,9 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
-// TestNobodyWaitsForASlowNode checks that a listing or count soon asks another node if the first
+// TestSlowNodeDoesNotDelayRequests checks that a listing or count soon asks another node if the first
 // node does not answer, and that later requests avoid the slow node from the start.
-func TestNobodyWaitsForASlowNode(t *testing.T) {
+func TestSlowNodeDoesNotDelayRequests(t *testing.T) {
 	bucket := object.BucketID{1}
 	for name, ask := range map[string]func(context.Context, metaapi.ItemRows, metaapi.Rows) (int, error){
 		"listing": func(ctx context.Context, _ metaapi.ItemRows, rows metaapi.Rows) (int, error) {

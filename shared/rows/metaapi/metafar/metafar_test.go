@@ -184,7 +184,7 @@ func (h *cluster) awaitAll(name string, body []byte) {
 	}
 }
 
-func TestALargeRowLeavesOnce(t *testing.T) {
+func TestLargeRowCrossesTheLinkOnce(t *testing.T) {
 	h := start(t, options{})
 	const size = 500_000
 	for _, c := range []struct {
@@ -201,7 +201,7 @@ func TestALargeRowLeavesOnce(t *testing.T) {
 	}
 }
 
-func TestABatchLeavesOnce(t *testing.T) {
+func TestBatchCrossesTheLinkOnce(t *testing.T) {
 	h := start(t, options{})
 	all := random(500_000)
 	var changes []metaapi.Change
@@ -221,7 +221,7 @@ func TestABatchLeavesOnce(t *testing.T) {
 	}
 }
 
-func TestAllGetTheRowWhateverTheyUnderstand(t *testing.T) {
+func TestRowReachesNodesOfAllVersions(t *testing.T) {
 	for name, o := range map[string]options{
 		"the first is earlier": {legacy: []int{0}}, "the second": {legacy: []int{1}}, "the third": {legacy: []int{2}}, "only NATS": {indirect: true},
 	} {
@@ -235,7 +235,7 @@ func TestAllGetTheRowWhateverTheyUnderstand(t *testing.T) {
 	}
 }
 
-func TestAnotherHomeStandsIn(t *testing.T) {
+func TestFailoverToAnotherZone(t *testing.T) {
 	for name, fail := range map[string]func(*replica){
 		"hung":     func(r *replica) { r.hung.Store(true) },
 		"gone":     func(r *replica) { r.conn.Close() },
@@ -285,9 +285,9 @@ func TestFullDisksAreNoUnknownOutcome(t *testing.T) {
 	}
 }
 
-// TestNothingIsSentAgainForSlowness checks that no request is resent, although the last of 30 small
+// TestSlowLinkCausesNoResend checks that no request is resent, although the last of 30 small
 // writes is queued behind the earlier writes for three times the request timeout.
-func TestNothingIsSentAgainForSlowness(t *testing.T) {
+func TestSlowLinkCausesNoResend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, network := &cluster{t: t}, metatest.NewNetwork()
 		ids := []object.NodeID{object.NewNodeID(), object.NewNodeID(), object.NewNodeID()}
@@ -313,7 +313,7 @@ func TestNothingIsSentAgainForSlowness(t *testing.T) {
 	})
 }
 
-func TestParcelsThatAreRefused(t *testing.T) {
+func TestInvalidEnvelopesAreRefused(t *testing.T) {
 	h := start(t, options{})
 	to := h.nodes[1].id
 	head := append([]byte{0, 0, 0, 0, 0, 0}, to[:]...)

@@ -62,9 +62,9 @@ func (w *wire) write(t *testing.T, clients, bytes int) (longest time.Duration) {
 	return longest
 }
 
-// TestWritesWaitAtHome checks that queued writes saturate a link of any bandwidth, and that no
+// TestWritesQueueLocally checks that queued writes saturate a link of any bandwidth, and that no
 // write is in flight for long.
-func TestWritesWaitAtHome(t *testing.T) {
+func TestWritesQueueLocally(t *testing.T) {
 	for _, mbit := range []float64{1, 20, 1000} {
 		synctest.Test(t, func(t *testing.T) {
 			const clients, bytes = 1000, 30_000
@@ -78,7 +78,7 @@ func TestWritesWaitAtHome(t *testing.T) {
 	}
 }
 
-func TestAWaitEndsWithSilenceOrTheClient(t *testing.T) {
+func TestWaitEndsOnOutageOrCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWire(1)
 		for range minInFlight {
@@ -103,9 +103,9 @@ func TestAWaitEndsWithSilenceOrTheClient(t *testing.T) {
 	})
 }
 
-// TestPagesSuitTheLine checks that no listing page times out on a slow link, and that pages soon
+// TestPageSizeAdaptsToTheLink checks that no listing page times out on a slow link, and that pages soon
 // reach their full size on a fast link.
-func TestPagesSuitTheLine(t *testing.T) {
+func TestPageSizeAdaptsToTheLink(t *testing.T) {
 	const whole, limit = 768 << 10, 2 * time.Second
 	for _, mbit := range []float64{1, 5, 100} {
 		synctest.Test(t, func(t *testing.T) {

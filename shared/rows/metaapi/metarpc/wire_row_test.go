@@ -15,9 +15,9 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metapb"
 )
 
-// TestRowMessagesAreThoseOfTheSchema checks that the generated protobuf code decodes the output of
+// TestRowMessagesMatchTheSchema checks that the generated protobuf code decodes the output of
 // the direct encoder, with a distinct value in each field.
-func TestRowMessagesAreThoseOfTheSchema(t *testing.T) {
+func TestRowMessagesMatchTheSchema(t *testing.T) {
 	at := func(n int64) (register.Tag, *metapb.Tag) {
 		return register.Tag{Time: n, Node: uint64(n) << 50, Seq: uint8(n % 2)}, &metapb.Tag{Time: n, Node: uint64(n) << 50, Seq: uint32(n % 2)}
 	}
@@ -68,9 +68,9 @@ func TestRowMessagesAreThoseOfTheSchema(t *testing.T) {
 	}
 }
 
-// TestRowMessagesBothWays round-trips random messages through the direct encoder and decoder, and
+// TestRowMessagesRoundTrip round-trips random messages through the direct encoder and decoder, and
 // checks that the generated code produces the same bytes.
-func TestRowMessagesBothWays(t *testing.T) {
+func TestRowMessagesRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the same each time
 	tag := func() register.Tag {
 		return register.Tag{Time: r.Int64N(3) << r.IntN(40), Node: r.Uint64() >> r.IntN(64), Seq: uint8(r.IntN(2))}

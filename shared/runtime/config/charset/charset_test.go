@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
-func TestTextAsPeopleSaveIt(t *testing.T) {
+func TestTextEncodings(t *testing.T) {
 	for _, c := range []struct{ name, saved, want string }{
 		{"nothing", "", ""},
 		{"one character", "a", "a"},
@@ -35,7 +35,7 @@ func TestTextAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-func TestReaderHandsErrorsOn(t *testing.T) {
+func TestReaderPropagatesErrors(t *testing.T) {
 	if _, err := io.ReadAll(charset.Reader(iotest.ErrReader(io.ErrClosedPipe))); !errors.Is(err, io.ErrClosedPipe) {
 		t.Error(err)
 	}

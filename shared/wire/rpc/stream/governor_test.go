@@ -124,9 +124,9 @@ func TestGovernor(t *testing.T) {
 	}
 }
 
-// TestGovernorLeavesFastLinesAlone checks that the rate controller keeps TCP's throughput on a
+// TestGovernorDoesNotLimitFastLinks checks that the rate controller keeps TCP's throughput on a
 // distant 1 Gbit/s link, and never limits the rate within a site.
-func TestGovernorLeavesFastLinesAlone(t *testing.T) {
+func TestGovernorDoesNotLimitFastLinks(t *testing.T) {
 	quiet := func() time.Duration { return 0 }
 	for _, base := range []time.Duration{100 * time.Millisecond, time.Millisecond} {
 		var used [2]float64
@@ -143,9 +143,9 @@ func TestGovernorLeavesFastLinesAlone(t *testing.T) {
 	}
 }
 
-// TestGovernorStandsItsGround checks that a rate-controlled sender is not starved by another sender
+// TestGovernorIsNotStarved checks that a rate-controlled sender is not starved by another sender
 // that keeps the bottleneck's buffer full.
-func TestGovernorStandsItsGround(t *testing.T) {
+func TestGovernorIsNotStarved(t *testing.T) {
 	other, own := &sender{base: 30 * time.Millisecond, window: 14480, free: true}, &sender{base: 30 * time.Millisecond, window: 14480}
 	const rate = 10e6 / 8
 	pipe{rate: rate, buffer: 300_000}.simulate([]*sender{other, own}, 60*time.Second, func() time.Duration { return 0 })

@@ -146,9 +146,9 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// TestStrangers checks that Dial fails with a wrong secret, a wrong id, the wrong TLS mode, or an
+// TestUninvitedPeersAreRefused checks that Dial fails with a wrong secret, a wrong id, the wrong TLS mode, or an
 // expired invitation.
-func TestStrangers(t *testing.T) {
+func TestUninvitedPeersAreRefused(t *testing.T) {
 	for _, addr := range []string{"127.0.0.1:0", ":0"} {
 		l := listen(t, addr, true)
 		good := invite(t, l, echo)

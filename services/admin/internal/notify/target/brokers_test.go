@@ -221,9 +221,9 @@ func (b *broker) wantOutput(want, name, args string) {
 	}
 }
 
-// TestASilentBroker checks that Send times out if the broker accepts connections but never
+// TestUnresponsiveBroker checks that Send times out if the broker accepts connections but never
 // responds.
-func TestASilentBroker(t *testing.T) {
+func TestUnresponsiveBroker(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	defer l.Close()

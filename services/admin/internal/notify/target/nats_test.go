@@ -23,9 +23,9 @@ func serve(t *testing.T, o natsd.Options) *natsd.Server {
 	return s
 }
 
-// TestWhoMaySendToNATS checks authentication by password and by token, and that Send fails for a
+// TestNATSAuthentication checks authentication by password and by token, and that Send fails for a
 // user without permission to publish.
-func TestWhoMaySendToNATS(t *testing.T) {
+func TestNATSAuthentication(t *testing.T) {
 	users := serve(t, natsd.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Users: []natsd.User{
 		{Name: "u", Password: "p@:/ss"}, {Name: "guest", Password: "p", Publish: []string{"other"}},
 	}})
@@ -52,9 +52,9 @@ func TestWhoMaySendToNATS(t *testing.T) {
 	}
 }
 
-// TestNATSComesBack checks that Send fails while the server is down, and succeeds again after a
+// TestNATSReconnects checks that Send fails while the server is down, and succeeds again after a
 // restart.
-func TestNATSComesBack(t *testing.T) {
+func TestNATSReconnects(t *testing.T) {
 	address, err := freeport.Addr(t.Context())
 	if err != nil {
 		t.Fatal(err)

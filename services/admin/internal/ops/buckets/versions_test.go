@@ -66,9 +66,9 @@ func (unconfirmingFleet) Barrier(context.Context, catalog.Revision, bool) error 
 	return errors.New("no answer")
 }
 
-// TestVersionsNeedAGuard checks that versioning is enabled only after all gateways have stopped
+// TestVersioningWaitsForConditionalWrites checks that versioning is enabled only after all gateways have stopped
 // writing the bucket's rows unconditionally.
-func TestVersionsNeedAGuard(t *testing.T) {
+func TestVersioningWaitsForConditionalWrites(t *testing.T) {
 	b := newBench(t)
 	if _, rev, err := b.Store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
 		t.Fatal(err)
@@ -106,9 +106,9 @@ func TestVersionsNeedAGuard(t *testing.T) {
 	}
 }
 
-// TestSettingsOverS3AreInForce checks that a change of a bucket setting over S3 succeeds only after
+// TestSettingsOverS3TakeEffect checks that a change of a bucket setting over S3 succeeds only after
 // all processes have applied the change.
-func TestSettingsOverS3AreInForce(t *testing.T) {
+func TestSettingsOverS3TakeEffect(t *testing.T) {
 	b := newBench(t)
 	if _, rev, err := b.Store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
 		t.Fatal(err)

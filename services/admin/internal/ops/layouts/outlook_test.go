@@ -9,9 +9,9 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// TestLimitsOfZonesLengthenAChange checks that the estimated duration counts traffic over a limited
+// TestZoneLimitsLengthenRebalancing checks that the estimated duration counts traffic over a limited
 // link in both directions, and no traffic within a zone.
-func TestLimitsOfZonesLengthenAChange(t *testing.T) {
+func TestZoneLimitsLengthenRebalancing(t *testing.T) {
 	home, beside, attic := object.NewNodeID(), object.NewNodeID(), object.NewNodeID()
 	roles := []catalog.Role{{Node: home, Zone: "home"}, {Node: beside, Zone: "home"}, {Node: attic, Zone: "attic"}}
 	moves := []Move{{From: home, To: attic, Bytes: 3600e6}, {From: home, To: beside, Bytes: 1e12}}

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestAGuestIsBelievedOnlyAboutItsNodes: a machine that has joined a cluster of separate processes
+// TestGuestIsTrustedOnlyAboutItsNodes: a machine that has joined a cluster of separate processes
 // cannot add or remove machines, or give itself more services.
-func TestAGuestIsBelievedOnlyAboutItsNodes(t *testing.T) {
+func TestGuestIsTrustedOnlyAboutItsNodes(t *testing.T) {
 	joinServer, guest := Machine{ID: ID{1}, JoinServer: true, Edition: 1}, Machine{ID: ID{2}, Name: "attic", Services: []string{Blocks, Gateway}, Edition: 1}
 	s := &state{Machines: []Machine{joinServer, guest}}
 	said := message{Control: Group{Edition: 9, Hosts: []ID{guest.ID}}, Machines: []Machine{
@@ -26,8 +26,8 @@ func TestAGuestIsBelievedOnlyAboutItsNodes(t *testing.T) {
 	}
 }
 
-// TestADoorChecksApplications: a refused join request does not use up the invitation.
-func TestADoorChecksApplications(t *testing.T) {
+// TestJoinServerValidatesRequests: a refused join request does not use up the invitation.
+func TestJoinServerValidatesRequests(t *testing.T) {
 	o := options(t.TempDir(), "nats-1")
 	o.JoinServer = true
 	d := start(t, o)

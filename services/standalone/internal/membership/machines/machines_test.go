@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-func TestALineIsReadAsItWasWritten(t *testing.T) {
+func TestInvitationRoundTrip(t *testing.T) {
 	_, secret := addInvitation(nil, time.Now())
 	l := Line{By: ID{1, 2, 3}, Addrs: []string{"home.example.org:3901", "[2001:db8::1]:3901"}, Secret: secret}
 	got, err := ParseLine(" " + l.String() + "\n")
@@ -34,7 +34,7 @@ func TestALineIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
-func TestAnInvitationLetsOneMachineInForAnHour(t *testing.T) {
+func TestInvitationIsSingleUseAndExpires(t *testing.T) {
 	now := time.Now()
 	issued, secret := addInvitation(nil, now)
 	issued, other := addInvitation(issued, now)
@@ -229,9 +229,9 @@ func TestMachinesFindEachOther(t *testing.T) {
 	}
 }
 
-// TestStrangersHearNothing: a machine outside the cluster learns neither the names of members nor
+// TestNonMembersAreRefused: a machine outside the cluster learns neither the names of members nor
 // their services.
-func TestStrangersHearNothing(t *testing.T) {
+func TestNonMembersAreRefused(t *testing.T) {
 	a := start(t, options(t.TempDir(), "a"))
 	stranger, err := Open(options(t.TempDir(), "x"))
 	if err != nil {
@@ -265,9 +265,9 @@ func TestStrangersHearNothing(t *testing.T) {
 	}
 }
 
-// TestWhoWasRemovedIsLockedOut: all members refuse a removed machine, at once and after their
+// TestRemovedMachineIsLockedOut: all members refuse a removed machine, at once and after their
 // restarts, and the machine learns of its removal.
-func TestWhoWasRemovedIsLockedOut(t *testing.T) {
+func TestRemovedMachineIsLockedOut(t *testing.T) {
 	a := start(t, options(t.TempDir(), "a"))
 	var others []*site
 	for _, name := range []string{"b", "c", "d"} {

@@ -144,7 +144,7 @@ func TestRelays(t *testing.T) {
 	}
 }
 
-func TestRelaysLetNoStrangerIn(t *testing.T) {
+func TestRelaysRefuseUnauthenticatedPeers(t *testing.T) {
 	ours := certificates(t)
 	for name, c := range map[string]struct {
 		home, stranger trust
@@ -166,9 +166,9 @@ func TestRelaysLetNoStrangerIn(t *testing.T) {
 	}
 }
 
-// TestEntrancesAreTheLocalServers: another local process must not be able to use the relay's secret
+// TestForwardersAcceptOnlyTheLocalServer: another local process must not be able to use the relay's secret
 // and certificate through a forwarder.
-func TestEntrancesAreTheLocalServers(t *testing.T) {
+func TestForwardersAcceptOnlyTheLocalServer(t *testing.T) {
 	c := trust{secret: "open sesame"}
 	first := c.start(t, "first", true, unreachable)
 	second := c.start(t, "second", true, first.addr)

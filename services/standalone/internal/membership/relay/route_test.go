@@ -155,7 +155,7 @@ func longestGap(at []time.Time) (gap time.Duration) {
 	return gap
 }
 
-func TestHeartbeatsStayAtHome(t *testing.T) {
+func TestHeartbeatsAreReplayedLocally(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l link
 		a, b := connect(t, &l, new([2]Peer), true)
@@ -182,9 +182,9 @@ func TestHeartbeatsStayAtHome(t *testing.T) {
 	})
 }
 
-// TestNothingOldFollowsWhatIsNew: any new Raft message arrives at once, and stops the replay of the
+// TestNewRaftMessageStopsHeartbeatReplay: any new Raft message arrives at once, and stops the replay of the
 // previous heartbeat.
-func TestNothingOldFollowsWhatIsNew(t *testing.T) {
+func TestNewRaftMessageStopsHeartbeatReplay(t *testing.T) {
 	for name, c := range map[string]struct{ old, next string }{
 		"an entry":          {heartbeat('1'), entry},
 		"a further commit":  {heartbeat('1'), heartbeat('2')},
@@ -210,7 +210,7 @@ func TestNothingOldFollowsWhatIsNew(t *testing.T) {
 	}
 }
 
-func TestACutEndsAllRoutes(t *testing.T) {
+func TestPartitionClosesAllRoutes(t *testing.T) {
 	for phase := time.Duration(0); phase < pulseInterval; phase += 300 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
 			var l link
@@ -239,7 +239,7 @@ func TestACutEndsAllRoutes(t *testing.T) {
 	}
 }
 
-func TestARouteWithoutAPulse(t *testing.T) {
+func TestRouteWithoutKeepalives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l link
 		a, b := connect(t, &l, new([2]Peer), false)
@@ -270,9 +270,9 @@ func TestARouteWithoutAPulse(t *testing.T) {
 	})
 }
 
-// TestOnlyRoutineIsPacked checks that only the periodic messages of an idle cluster are compressed.
+// TestOnlyPeriodicMessagesAreCompressed checks that only the periodic messages of an idle cluster are compressed.
 // See isRoutine for the reason.
-func TestOnlyRoutineIsPacked(t *testing.T) {
+func TestOnlyPeriodicMessagesAreCompressed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l link
 		a, b := connect(t, &l, new([2]Peer), false)

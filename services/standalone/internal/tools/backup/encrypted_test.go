@@ -63,7 +63,7 @@ func TestEncryptedFilesAreBoundToHiddenNames(t *testing.T) {
 	}
 }
 
-func TestBackupKeyMustFit(t *testing.T) {
+func TestWrongBackupKeyIsRefused(t *testing.T) {
 	raw, _ := newEncrypted(t)
 	plain, err := OpenRepository(t.TempDir(), nil)
 	if err == nil {

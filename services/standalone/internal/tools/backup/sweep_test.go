@@ -26,7 +26,7 @@ func listed(key string, hashes record.Hashes) adminapi.Row {
 }
 
 // A sweep deletes exactly the unreferenced files.
-func TestSweepKeepsWhatIsNeeded(t *testing.T) {
+func TestSweepKeepsReferencedFiles(t *testing.T) {
 	ctx := context.Background()
 	p, err := OpenRepository(t.TempDir(), nil)
 	if err != nil {

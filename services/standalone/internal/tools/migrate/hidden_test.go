@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestTold checks that visibility is tracked for each top-level folder and each kind of data.
-func TestTold(t *testing.T) {
+// TestVisibilityIsTrackedPerFolder checks that visibility is tracked for each top-level folder and each kind of data.
+func TestVisibilityIsTrackedPerFolder(t *testing.T) {
 	var s visibility
 	s.confirm(hiddenTags, "a/b/c")
 	for key, want := range map[string]bool{"a/d": true, "b/d": false, "a": false, "": false} {

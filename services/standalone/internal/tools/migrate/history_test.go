@@ -29,9 +29,9 @@ func versionsFrom(t *testing.T, text string) (h history) {
 	return h
 }
 
-// TestBeyond checks history.diff for the changes that may have happened in either store since the
+// TestHistoryDiff checks history.diff for the changes that may have happened in either store since the
 // last run.
-func TestBeyond(t *testing.T) {
+func TestHistoryDiff(t *testing.T) {
 	for _, c := range []struct {
 		name, source, target string
 		skew                 time.Duration
@@ -68,10 +68,10 @@ func TestBeyond(t *testing.T) {
 	}
 }
 
-// TestBeyondInDoubt covers a source version and a target version from the same second. The source's
+// TestHistoryDiffWithinOneSecond covers a source version and a target version from the same second. The source's
 // version wins if the target keeps the replaced version as a noncurrent version. Otherwise the
 // target's version stays.
-func TestBeyondInDoubt(t *testing.T) {
+func TestHistoryDiffWithinOneSecond(t *testing.T) {
 	for id, changed := range map[string]bool{"": true, "null": false, "v1": false} {
 		target := versionsFrom(t, "b5")
 		target.versions[0].ID = id
@@ -81,9 +81,9 @@ func TestBeyondInDoubt(t *testing.T) {
 	}
 }
 
-// TestHistoriesMeet writes and deletes source versions at random, and copies the missing versions.
+// TestHistoriesConverge writes and deletes source versions at random, and copies the missing versions.
 // After the extra versions are deleted, the target must have exactly the source's versions.
-func TestHistoriesMeet(t *testing.T) {
+func TestHistoriesConverge(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
 		var source, target history
@@ -112,9 +112,9 @@ func TestHistoriesMeet(t *testing.T) {
 	}
 }
 
-// TestSealedIsToldByItsTime checks that if ETags are not MD5 hashes, an overwrite in the target is
+// TestOverwriteWithOpaqueETagIsDetectedByTime checks that if ETags are not MD5 hashes, an overwrite in the target is
 // detected by its time, even if the size is the same.
-func TestSealedIsToldByItsTime(t *testing.T) {
+func TestOverwriteWithOpaqueETagIsDetectedByTime(t *testing.T) {
 	for target, want := range map[string]bool{"b10": true, "b9": false, "b40": false} {
 		source := versionsFrom(t, "a10").versions[0]
 		source.opaqueETag = true

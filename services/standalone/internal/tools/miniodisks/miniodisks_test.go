@@ -146,9 +146,9 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestDeletedWhileAway checks that a version counts as deleted if a majority of the drives lack it.
+// TestDeletedWhileDriveWasOffline checks that a version counts as deleted if a majority of the drives lack it.
 // If too few drives are present to decide, the version is reported as lost.
-func TestDeletedWhileAway(t *testing.T) {
+func TestDeletedWhileDriveWasOffline(t *testing.T) {
 	drives, open := newDrives(t)
 	put(t, drives, []int{0}, "b/deleted", written{at: 1, content: "x"})
 	put(t, drives, []int{0}, "b/old", written{at: 1, content: "old"})

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestLocksAsTyped(t *testing.T) {
+func TestParseLock(t *testing.T) {
 	for typed, want := range map[string]string{
 		"on": "no default retention", "30d": "30 days, governance", "2Y": "2 years, governance", "compliance:1y": "1 year, compliance",
 		"": "", "30": "", "d": "", "0d": "", "-1d": "", "forever:1d": "", "governance:": "",

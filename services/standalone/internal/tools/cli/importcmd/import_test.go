@@ -9,8 +9,8 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 )
 
-// TestEach checks that an import logs one line per minute, not one per object.
-func TestEach(t *testing.T) {
+// TestProgressIsLoggedOncePerMinute checks that an import logs one line per minute, not one per object.
+func TestProgressIsLoggedOncePerMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var shown []int64
 		report := throttle(time.Minute, func(b migrate.Copied) { shown = append(shown, b.Objects) })
