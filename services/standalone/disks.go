@@ -41,6 +41,7 @@ func (c *Config) openDisks() (err error) {
 	if c.disks, err = disks.Open(o); err != nil {
 		return err
 	}
+	c.Meta.Disks, c.Blocks.Disks = max(c.disks.Len(), 2), max(c.disks.Len(), 2)
 	c.Dir, c.Notices = c.disks.Dir, append(c.Notices, c.disks.Notices...)
 	return nil
 }
@@ -72,6 +73,7 @@ func (s *server) startDiskNode(g *lifecycle.Group, d disks.Disk, service string,
 		Logger: s.t.Logger.With("disk", d.Path), Tracers: s.t.Tracers, Registry: prometheus.NewRegistry(), Health: telemetry.NewHealth(),
 	}}
 	o := s.connOptions(service, id)
+	o.Detached, o.Buffers = true, s.buffers
 	if n.conn, err = connect(g, o); err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (s *server) firstLayout(n conns, in *admin.BootstrapInput) error {
 	}
 	in.Roles = []catalog.Role{
 		{Node: n.meta.Node(), Service: membership.Meta, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes},
-		{Node: n.blocks.Node(), Service: membership.Blocks, Zone: s.c.Zone, CapacityBytes: disk.TotalBytes},
+		{Node: n.blocks.Node(), Service: membership.Blocks, Zone: s.c.Zone, CapacityBytes: s.c.Blocks.Capacity(disk.TotalBytes)},
 	}
 	return nil
 }

@@ -151,6 +151,9 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 			return err
 		}
 	}
+	if offline := locked(s, func() *disk { return s.m.find(func(d *disk) bool { return !d.online() }) }); offline != nil && !lost {
+		return fmt.Errorf("%s is offline: bring it back, or first use hangar disk replace or remove on it", offline.Path)
+	}
 	if c.Add != "" && (old != nil || !s.keep(c.Add)) {
 		if added, err = s.prepare(filepath.Clean(c.Add), old); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
@@ -20,6 +21,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/disk/diskprobe"
 	"hangar.example/hangar.git/shared/disk/freespace"
@@ -30,12 +32,8 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
-const (
-	// checkInterval is the time between two checks of a disk. They only call stat, so it can sleep.
-	checkInterval = time.Second
-	// maxFailing is how long a node may fail its writes before it is restarted.
-	maxFailing = diskprobe.Every + 5*time.Second
-)
+// checkInterval is the time between two checks of a disk. They only call stat, so it can sleep.
+const checkInterval = time.Second
 
 // ErrOutdated marks the error of a metadata node whose rows are outdated or corrupt.
 var ErrOutdated = errors.New("its metadata has to be refilled")
@@ -190,19 +188,8 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 	}
 	s.setState(d, nil)
 	g.Go("check", func(ctx context.Context) error {
-		for healthy := time.Now(); patience.Sleep(ctx, checkInterval) == nil; {
-			err := s.update(d)
-			if err == nil || osfile.IsDiskFull(err) {
-				err = s.startNodes(g, d, nodes)
-			}
-			if err == nil {
-				if _, err = bounded(func() (any, error) { return nil, writeFailure(nodes) }); err == nil {
-					healthy = time.Now()
-				} else if time.Since(healthy) < maxFailing {
-					continue
-				}
-			}
-			if err != nil {
+		for probed := new(time.Time); patience.Sleep(ctx, checkInterval) == nil; {
+			if err := s.check(g, d, nodes, probed); err != nil {
 				s.setState(d, err) // now, because the nodes of a hung disk do not stop
 				return err
 			}
@@ -212,14 +199,25 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 	return nil
 }
 
-// writeFailure tells why one of the nodes cannot write, unless its disk is merely full.
-func writeFailure(nodes map[string]func() error) error {
-	for _, failing := range nodes {
-		if err := failing(); err != nil && !fault.Is(err, fault.StorageFull) {
-			return err
-		}
+// check returns an error if a disk is absent, hangs or fails. A full disk stays online. Nodes report
+// both alike, so a write decides.
+func (s *Set) check(g *lifecycle.Group, d *disk, nodes map[string]func() error, probed *time.Time) error {
+	err := s.update(d)
+	if err == nil {
+		_, err = bounded(func() (any, error) {
+			for _, failing := range nodes {
+				if failing() != nil && time.Since(*probed) > diskprobe.Every {
+					*probed = time.Now()
+					return nil, atomicfile.Write(filepath.Join(d.Path, catalog.ServiceBlocks, ".check"), []byte{0})
+				}
+			}
+			return nil, nil
+		})
 	}
-	return nil
+	if err != nil && !osfile.IsDiskFull(err) && !errors.Is(err, syscall.EDQUOT) {
+		return err
+	}
+	return s.startNodes(g, d, nodes)
 }
 
 // startNodes starts those nodes of a disk that are not running yet.
