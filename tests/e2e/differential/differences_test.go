@@ -42,7 +42,7 @@ const publicReads = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Pri
 
 // differences lists all deliberate differences. Links are relative to manualPage.
 var differences = []difference{
-	{"Server", "There is no erasure coding: with [several drives](minio-server.md#several-drives) Hangar keeps one copy, spread over them. Drives of other machines (`http://host/data`) are refused.", nil},
+	{"Server", "There is no erasure coding: with [several drives](minio-server.md#several-drives) Hangar keeps each object on two of them. Drives of other machines (`http://host/data`) are refused.", nil},
 	{"Server", "`MINIO_KMS_SECRET_KEY` [encrypts](minio-server.md#encryption) all objects and secrets, not only those that ask for it. `MINIO_KMS_KES_…` has no effect.", nil},
 	{"Server", "The `mc` and `curl` in the image are [small substitutes](minio-server.md).", nil},
 	{"Server", "The console is Hangar's own. It takes the same user and password, and browsers that open the S3 port are redirected to it.", nil},

@@ -79,6 +79,9 @@ page:getting-started() {
 	fill 127.0.0.1:4903 "$HANGAR_ADMIN_ADDR"
 	terminal home
 	after 'hangar console'
+	stop
+	after '--disks'
+	hangar disk copies 2 # waits for the conversion
 	if [ -n "$LONG" ]; then
 		after 'hangar invite'
 		fill hangar1-AbC… "$(invitation <~/printed)"
@@ -250,6 +253,15 @@ page:operations/disks() {
 	leave hdparm 'needs a disk that spins'
 	leave inotifywait 'ends only by Ctrl-C'
 	start
+}
+
+page:operations/several-disks() {
+	machine home
+	fill /mnt/b "$HOME/b"
+	fill 'hangar status' "hangar --data ${data@Q} status"
+	fill 'hangar disk' "hangar --data ${data@Q} disk"
+	after 'hangar status'
+	mv "$HOME/b" "$HOME/dead"
 }
 
 page:operations/geo() {
