@@ -58,11 +58,19 @@ func newClient(service, host, region, keyID, secret, bucket string) *Client {
 	return &Client{
 		Host: host, Bucket: bucket, KeyID: keyID, Secret: secret, signingKey: key, scope: strings.Join(scope, "/"),
 		http: &fasthttp.HostClient{
-			Addr: host, MaxConns: maxConns, StreamResponseBody: true,
+			Addr: host, Dial: dial, MaxConns: maxConns, StreamResponseBody: true,
 			ReadBufferSize: 64 << 10, WriteBufferSize: 64 << 10,
 			ReadTimeout: time.Minute, WriteTimeout: time.Minute,
 		},
 	}
+}
+
+func dial(addr string) (net.Conn, error) {
+	conn, err := fasthttp.Dial(addr)
+	if err != nil {
+		return nil, err
+	}
+	return withQuickACK(conn.(*net.TCPConn))
 }
 
 // maxConns is how many requests one client may have under way.

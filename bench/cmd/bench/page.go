@@ -220,7 +220,7 @@ func reportEncryption(ctx context.Context, o options) error {
 
 func reportBaseline(ctx context.Context, o options) error {
 	c, err := compareInTurn(ctx, o, []server{hangarServer(oneProcess), floorServer("baseline", 0)},
-		workloadsNamed("PUT 10MiB", "GET 10MiB", "PUT 4KiB", "GET 4KiB"))
+		workloadsNamed("PUT 10MiB", "GET 10MiB", "PUT 4KiB", "GET 4KiB", "HEAD"))
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ type server struct {
 	// writesOnly is set if the server differs from another one only in writes, so read workloads skip
 	// it.
 	writesOnly bool
-	// program is the name of its binary in o.peers, and empty for Hangar.
+	// program is the name of its binary in o.peers, and empty for the Hangar in o.bin.
 	program string
 	// node names the process that -faults disrupts: one of three nodes that store blocks. It is empty
 	// for other configurations.
@@ -72,6 +72,10 @@ func servers() []server {
 		{name: "MinIO", durability: "1 copy, synced", baseline: oneProcess, program: "minio", start: startMinIO(1, 1)},
 		{name: "SeaweedFS", durability: "1 copy, not synced", baseline: oneProcess, program: "weed", start: startSeaweedFS(false)},
 		{name: "SeaweedFS, fsync", durability: "1 copy, synced", baseline: oneProcess, writesOnly: true, program: "weed", start: startSeaweedFS(true)},
+		{name: "Hangar, other version", durability: "1 copy, synced", baseline: oneProcess, program: "hangar", start: func(ctx context.Context, s *side, o options) error {
+			o.bin = o.peers
+			return s.startOne(ctx, o, s.dataDir())
+		}},
 		{name: fourDisks, durability: "2 copies, synced", start: startOnFourDisks},
 		{name: "MinIO, 4 drives", durability: "2 parts and 2 of parity, synced", baseline: fourDisks, program: "minio", start: startMinIO(1, 4)},
 		{name: oneCopy, separate: true, durability: "1 copy, synced", start: topology{gateways: 1, nodes: 1, copies: 1}.start},

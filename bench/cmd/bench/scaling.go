@@ -15,23 +15,29 @@ import (
 type topology struct{ gateways, nodes, copies int }
 
 // scalingClients is the number of clients for each process of the tier that grows.
-const scalingClients = 16
+const scalingClients = 8
 
 // scalingSeries is a workload on clusters in which one tier grows.
 type scalingSeries struct {
-	tier, workload string // tier is the prefix of the processes' names
+	tier     string // the prefix of its processes' names
+	workload *workload
 }
 
-// reportScaling measures the throughput of growing clusters. Each process of the growing tier gets
-// o.share of a core, so that one machine can stand for many slow ones.
+// reportScaling measures the throughput of growing clusters. Every process gets o.share of a core, so
+// that one machine can stand for many slow ones. The other tiers are large enough for the growing
+// tier to be the bottleneck.
 func reportScaling(ctx context.Context, o options) error {
-	rows := [][]string{{"tier", "workload", "processes", "throughput", "ratio to linear", "use of the CPU limit"}}
+	get := func(name string) *workload { return &workloadsNamed(name)[0] }
+	put := func(name string, size int) *workload {
+		return &workload{name: name, limit: 1 << 30, work: putWork(size, 6*scalingClients)}
+	}
+	rows := [][]string{{"tier", "workload", "processes", "throughput", "ratio to linear", "the tier's use of its CPU limit"}}
 	for _, group := range []struct {
 		clusters []topology
 		series   []scalingSeries
 	}{
-		{[]topology{{1, 3, 3}, {2, 3, 3}, {4, 3, 3}}, []scalingSeries{{"gateway", "GET 4KiB"}, {"gateway", "GET 1MiB"}, {"gateway", "PUT 1MiB"}}},
-		{[]topology{{1, 3, 3}, {1, 6, 3}}, []scalingSeries{{"meta", "GET 4KiB"}, {"meta", "PUT 4KiB"}, {"blocks", "GET 1MiB"}, {"blocks", "PUT 1MiB"}}},
+		{[]topology{{1, 6, 3}, {2, 6, 3}, {4, 6, 3}}, []scalingSeries{{"gateway", get("GET 4KiB")}, {"gateway", get("GET 1MiB")}}},
+		{[]topology{{8, 3, 3}, {8, 6, 3}}, []scalingSeries{{"meta", put("PUT 4KiB", 4*kib)}, {"blocks", put("PUT 1MiB", mib)}}},
 	} {
 		results := map[scalingSeries][][]string{}
 		perProcess := map[scalingSeries]float64{} // the throughput in the smallest cluster
@@ -40,12 +46,12 @@ func reportScaling(ctx context.Context, o options) error {
 				for _, series := range group.series {
 					r, n, err := series.measure(o, s)
 					if err != nil {
-						return fmt.Errorf("%s, %s: %w", series.tier, series.workload, err)
+						return fmt.Errorf("%s, %s: %w", series.tier, series.workload.name, err)
 					}
 					if perProcess[series] == 0 {
 						perProcess[series] = r.PerSecond() / n
 					}
-					row := []string{series.tier, spaceUnits(series.workload), fmt.Sprint(n), workload{}.cell(r), ratio(r.PerSecond()/n, perProcess[series]),
+					row := []string{series.tier, spaceUnits(series.workload.name), fmt.Sprint(n), workload{}.cell(r), ratio(r.PerSecond()/n, perProcess[series]),
 						fmt.Sprintf("%.0f %%", 100*r.CPU.Seconds()/(r.Elapsed.Seconds()*n*o.share))}
 					fmt.Fprintln(os.Stderr, strings.Join(row, ", "))
 					results[series] = append(results[series], row)
@@ -71,21 +77,20 @@ func (series scalingSeries) measure(o options, s *side) (r load.Result, processe
 			pids = append(pids, m.pid)
 		}
 	}
-	w := workloadsNamed(series.workload)[0]
+	w, clients := series.workload, len(pids)*scalingClients
 	if err := w.prepareAll([]*side{s}); err != nil {
 		return r, 0, err
 	}
-	var groups []load.Work // each has its own buffers, and one gateway
-	for i := range pids {
-		groups = append(groups, workloadsNamed(series.workload)[0].work(s.gateways[i%len(s.gateways)]))
+	var gateways []load.Work
+	for _, client := range s.gateways {
+		gateways = append(gateways, w.work(client))
 	}
-	work := func(c, i int) (int64, int64, error) { return groups[c/scalingClients](c%scalingClients, i+c) }
-	clients := len(pids) * scalingClients
+	work := func(c, i int) (int64, int64, error) { return gateways[c%len(gateways)](c, i) }
 	// A first turn opens the connections and allocates the buffers.
-	if _, err := load.Run(pids, clients, 300*time.Millisecond, w.limit, work); err != nil {
+	if _, err := load.Run(pids, clients, time.Second, w.limit, work); err != nil {
 		return r, 0, err
 	}
-	for _, pid := range pids {
+	for _, pid := range s.pids() {
 		release, failed := limitCPU(pid, o.share)
 		if failed != nil {
 			return r, 0, fmt.Errorf("limiting CPU time needs root and the cgroup controller cpu: %w", failed)

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	versionArgument = map[string]string{"garage": "--version", "minio": "--version", "weed": "version"}
+	versionArgument = map[string]string{"hangar": "--version", "garage": "--version", "minio": "--version", "weed": "version"}
 	versionPattern  = regexp.MustCompile(`RELEASE\S+|DEVELOPMENT\S+|git:\S+|v?\d+\.\d+(\.\d+)?`)
 )
 

@@ -74,7 +74,7 @@ func (w *warp) fillStock(cl *load.Client) error {
 		return nil
 	}
 	w.stocked = cl
-	return w.stock.fill(cl)
+	return w.stock.fillCache(cl)
 }
 
 func (w *warp) prefix(n int) string { return fmt.Sprint("warp/list/", n%w.prefixes) }

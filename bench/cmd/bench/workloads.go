@@ -45,6 +45,15 @@ var (
 
 func (s stock) fill(cl *load.Client) error { return fill(s.prefix, s.count, s.size)(cl) }
 
+// fillCache also reads the objects, because some stores keep uploads out of the page cache.
+func (s stock) fillCache(cl *load.Client) error {
+	err := s.fill(cl)
+	for i := 0; i < s.count && err == nil; i++ {
+		_, _, err = s.get(cl)(i, 0)
+	}
+	return err
+}
+
 func (s stock) get(cl *load.Client) load.Work { return getWork(s.prefix, s.count)(cl) }
 
 func (s stock) head(cl *load.Client) load.Work {
@@ -70,7 +79,7 @@ func (s stock) key(c, i int) string { return fmt.Sprintf("%s/%08d", s.prefix, (c
 func workloads(listed int) []workload {
 	return []workload{
 		largeUploads(),
-		{"GET 10MiB", 8, 2000, stock10M.fill, stock10M.get, false},
+		{"GET 10MiB", 8, 2000, stock10M.fillCache, stock10M.get, false},
 		{"PUT 1MiB", 16, 4000, nil, putWork(mib, 16), false},
 		{"GET 1MiB", 16, 1 << 30, stock1M.fill, stock1M.get, false},
 		{"PUT 256KiB", 16, 16_000, nil, putWork(256*kib, 16), false},
@@ -80,7 +89,7 @@ func workloads(listed int) []workload {
 		{"PUT 4KiB", 16, 1 << 30, nil, putWork(4*kib, 16), false},
 		{"GET 4KiB", 16, 1 << 30, stock4K.fill, stock4K.get, false},
 		{"HEAD", 16, 1 << 30, stock4K.fill, stock4K.head, false},
-		{rangeName, 16, 1 << 30, stock10M.fill, stock10M.getRange, false},
+		{rangeName, 16, 1 << 30, stock10M.fillCache, stock10M.getRange, false},
 		{fmt.Sprint("LIST ", listed), 4, 1 << 30, fill("list", listed, 64), listWork("list", listed), false},
 		{multipartName, 1, 20, nil, multipartWork(100*mib, 8*mib, 4), false},
 	}

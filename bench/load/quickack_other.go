@@ -1,0 +1,7 @@
+//go:build !linux
+
+package load
+
+import "net"
+
+func withQuickACK(conn *net.TCPConn) (net.Conn, error) { return conn, nil }
