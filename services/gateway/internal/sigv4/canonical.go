@@ -8,6 +8,7 @@ import (
 
 // scratch is the memory one verification works in.
 type scratch struct {
+	mac     reusedMAC
 	claim   claim
 	query   []byte // canonical names and values of params, end to end
 	params  []param

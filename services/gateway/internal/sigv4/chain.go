@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"hash"
 )
 
 // emptySHA256 is the hash of nothing, part of what a chunk's signature covers.
@@ -78,10 +79,25 @@ func deriveKey(secret, date, region, service string) signingKey {
 	return signingKey(mac)
 }
 
-func (k *signingKey) sign(stringToSign []byte) (s Signature) {
-	h := hmac.New(sha256.New, k[:])
-	h.Write(stringToSign)
-	var sum [sha256.Size]byte
-	hex.Encode(s[:], h.Sum(sum[:0]))
+func (k *signingKey) sign(stringToSign []byte) Signature {
+	return new(reusedMAC).sign(k, stringToSign)
+}
+
+// reusedMAC keeps the HMAC state of the last key, because setting it up costs more than signing.
+type reusedMAC struct {
+	key signingKey
+	mac hash.Hash
+	sum [sha256.Size]byte
+}
+
+func (m *reusedMAC) sign(key *signingKey, stringToSign []byte) (s Signature) {
+	if m.mac != nil && hmac.Equal(m.key[:], key[:]) {
+		m.mac.Reset()
+	} else {
+		m.key = *key
+		m.mac = hmac.New(sha256.New, m.key[:])
+	}
+	m.mac.Write(stringToSign)
+	hex.Encode(s[:], m.mac.Sum(m.sum[:0]))
 	return s
 }

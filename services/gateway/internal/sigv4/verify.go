@@ -301,7 +301,7 @@ func spaced(r *Request) *Request {
 }
 
 func (s *scratch) signature(r *Request, c *claim, key *signingKey, path []byte) *Signature {
-	sig := key.sign(s.stringToSign(c, sha256.Sum256(s.canonicalRequest(r, c, path))))
+	sig := s.mac.sign(key, s.stringToSign(c, sha256.Sum256(s.canonicalRequest(r, c, path))))
 	return &sig
 }
 
