@@ -18,7 +18,6 @@ import (
 type filledStore struct {
 	*side
 	objects       int
-	diskBytes     int64
 	start, repair time.Duration
 	memory        int64 // private bytes of the idle process
 }
@@ -61,7 +60,6 @@ func reportScale(ctx context.Context, o options) error {
 	add("start until healthy", "s", few.start.Seconds(), many.start.Seconds())
 	add("private memory after the start", "MiB", float64(few.memory)/mib, float64(many.memory)/mib)
 	add("peak memory under load, with mapped files", "MiB", float64(peaks[0])/mib, float64(peaks[1])/mib)
-	add("disk per object", "bytes", float64(few.diskBytes)/float64(few.objects), float64(many.diskBytes)/float64(many.objects))
 	add("`hangar repair tables`", "s", few.repair.Seconds(), many.repair.Seconds())
 	return o.publish("scale", o.turnsCaption()+table(rows))
 }
@@ -90,17 +88,10 @@ func (f *filledStore) fill(ctx context.Context, o options) error {
 
 func (f *filledStore) metaDir() string { return filepath.Join(f.dataDir(), "meta") }
 
-// measureUpkeep measures the disk usage, a restart and a repair.
+// measureUpkeep measures a restart and a repair.
 func (f *filledStore) measureUpkeep(ctx context.Context, o options) error {
 	if err := f.terminate(ctx, "hangar"); err != nil {
 		return err
-	}
-	usage, err := exec.CommandContext(ctx, "du", "-s", "--block-size=1", f.metaDir()).Output()
-	if err == nil {
-		_, err = fmt.Sscan(string(usage), &f.diskBytes)
-	}
-	if err != nil {
-		return fmt.Errorf("du: %w", err)
 	}
 	began := time.Now()
 	if err := f.startOne(ctx, o, f.dataDir()); err != nil {
@@ -110,6 +101,7 @@ func (f *filledStore) measureUpkeep(ctx context.Context, o options) error {
 	if err := f.awaitIdle(ctx); err != nil {
 		return err
 	}
+	var err error
 	if f.memory, err = load.PrivateMemory(f.pids()[0]); err != nil {
 		return err
 	}
