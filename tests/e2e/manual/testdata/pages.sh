@@ -257,11 +257,10 @@ page:operations/disks() {
 
 page:operations/several-disks() {
 	machine home
-	fill /mnt/b "$HOME/b"
 	fill 'hangar status' "hangar --data ${data@Q} status"
 	fill 'hangar disk' "hangar --data ${data@Q} disk"
 	after 'hangar status'
-	mv "$HOME/b" "$HOME/dead"
+	mv "$HOME/mnt/b" "$HOME/dead"
 }
 
 page:operations/geo() {
