@@ -40,7 +40,7 @@ run: ## build bin/hangar, start it on ./data, print how to use it
 	@$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/ ./services/standalone/cmd/hangar
 	@exec $(BIN)/hangar server --data $(DATA)
 
-clean: ## remove what was built; with DATA_TOO=yes also the containers' data and secrets
+clean: ## remove build output; with DATA_TOO=yes also the containers' data and secrets
 	@if [ "$(DATA_TOO)" = yes ]; then $(CLUSTER) delete; fi
 	rm -rf $(BIN)
 
@@ -305,7 +305,7 @@ pictures: build ## take the screenshots in docs/images from a running cluster; n
 	@cd tests && HANGAR_PICTURES=$(CURDIR)/docs/images $(GO) test -vet=off -count=1 ./pictures
 
 ##@ Benchmark
-bench: build ## speed, beside the floor: the same HTTP edge without storage
+bench: build ## speed, compared with the baseline: the same HTTP edge without storage
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) $(ARGS)
 
 bench-cluster: build ## speed of separate processes beside one, with one copy and three
@@ -336,20 +336,20 @@ $(PEERS)/garage:
 
 peers: $(PEERS)/minio $(PEERS)/weed $(PEERS)/garage
 
-bench-peers: build peers ## speed beside Garage, MinIO and SeaweedFS, which it builds first (needs Rust); ARGS=-faults: while a node is away
+bench-peers: build peers ## speed beside Garage, MinIO and SeaweedFS, which it builds first (needs Rust); ARGS=-faults: while a node is down
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) -peers $(PEERS) $(ARGS)
 
 bench-report: build ## all tables and the chart of docs/performance.md, in about an hour; needs `make peers`, or PEERS=DIR
 	@$(GO) build -o $(BIN)/ ./services/meta/cmd/fill
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) -peers $(PEERS) -report -write docs/performance.md $(ARGS)
 
-bench-polls: build ## polls of K2V: how soon a write wakes them, and what ten thousand cost that wait
+bench-polls: build ## K2V polls: wake-up latency, and the cost of ten thousand waiting polls
 	@$(GO) run ./bench/cmd/bench -bin $(BIN) -polls $(ARGS)
 
 bench-geo: build ## requests between three zones, in round trips; needs root
 	@cd tests && $(GO) test -count=1 -run '^$$' -bench 'Requests|Items|CutOff' -benchtime 15x -timeout 20m ./geo
 
-bench-homes: build ## uploads between three homes on slow lines; needs root
+bench-homes: build ## uploads between three sites on slow links; needs root
 	@cd tests && $(GO) test -count=1 -run '^$$' -bench BenchmarkHomes -benchtime 1x -timeout 20m ./geo
 
 ##@ Package

@@ -29,7 +29,7 @@ fi
 [ -z "$runs" ] || exit 0
 
 if [ -e /var/lib/hangar/credentials.json ]; then
-	echo "Hangar is installed, and goes on with what is stored in /var/lib/hangar."
+	echo "Hangar is installed, and uses the existing data in /var/lib/hangar."
 else
 	echo "Hangar is installed. It serves this machine only until /etc/hangar/hangar.env says otherwise."
 fi

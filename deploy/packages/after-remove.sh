@@ -7,5 +7,5 @@ case "${1:-}" in
 upgrade | failed-upgrade | abort-* | disappear | 1) exit 0 ;;
 esac
 if [ -e /var/lib/hangar/credentials.json ]; then
-	echo "What Hangar stored is still in /var/lib/hangar. It is there again after the next installation."
+	echo "Hangar's data is still in /var/lib/hangar. The next installation uses it again."
 fi

@@ -50,7 +50,7 @@ func failure(op string, status int, body []byte) *Error {
 		e.Code, e.Message = said.Code, said.Message
 	}
 	switch {
-	case e.Refused():
+	case e.Refused() && (e.Message == "" || e.Message == "a valid bearer token for this operation is needed"): // other denials have the same code
 		e.Message = fmt.Sprintf("the admin token is wrong or does not allow %s: pass another one with --token or HANGAR_ADMIN_TOKEN", op)
 	case bytes.HasPrefix(body, []byte(certificate.PlainHTTPMessage)):
 		e.Message = "the Admin API serves HTTPS: begin --endpoint or HANGAR_ADMIN_ENDPOINT with https://, or name the server's data directory with --data"
