@@ -160,6 +160,7 @@ var failedOnce = map[string]string{
 	"restored version shares its content": "buckets 4, put 3, backup 0, delete 0, restore 1, lock 0, put 0, delete-version 2",
 	"restore rolls a target back":         "buckets 2, put 0, replicate 0, backup 0, put 0, put 1",
 	"a later backup hides the newer data": "buckets 0, put 1, replicate 2, backup 0, put 0, new-store 0, backup 0, restore 0, backup 0",
+	"a copy from before versioning":       "buckets 1, put 0, backup 0, replicate 0, versioning 0, delete-version 0, restore 1",
 	"encryption during the first copy":    "buckets 1, bulk 0, replicate 7, encrypt 0, compare 0",
 }
 

@@ -208,6 +208,8 @@ func (j *job) hasOriginal(ctx context.Context, atTarget *remote.Head, from prove
 	copied.Modified = from.modified
 	same := func(o objects.Info) bool {
 		switch {
+		case markIn(atTarget).matches(&o, atTarget.ETag) && o.Size == atTarget.Size && o.ETag == atTarget.ETag:
+			return true // a copy from before versioning was enabled has the target's own id and time
 		case from.id == "":
 			return o.Size == atTarget.Size && o.ETag == atTarget.ETag
 		case from.id == record.NullVersion || o.VersionID == record.NullVersion:
