@@ -209,7 +209,7 @@ func (p *Process) Connect(g *lifecycle.Group, n NATS) (*rpc.Conn, error) {
 	defer cancel()
 	o := n.Options()
 	o.Name, o.Node, o.Buffers = "hangar "+p.id.Node.Service, p.id.Node.ID, p.id.Buffers
-	o.Tracer, o.Observe, o.Logger = p.Telemetry.Tracers, p.metrics.Observe, p.Telemetry.Logger
+	o.Tracer, o.ObserveContext, o.Logger = p.Telemetry.Tracers, p.metrics.ObserveContext, p.Telemetry.Logger
 	conn, err := rpc.Connect(ctx, o)
 	if err != nil {
 		return nil, err
@@ -248,8 +248,10 @@ func Follow(g *lifecycle.Group, conn *rpc.Conn, o control.MirrorOptions) (*contr
 // in, or says what is wrong. Where NATS has lost it, that is the one which this
 // process knows.
 func (p *Process) AwaitControl(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
+	return p.WhileConnected(ctx, connectTimeout, p.checkControl)
+}
+
+func (p *Process) checkControl(ctx context.Context) error {
 	for {
 		next := p.Mirror.Updated()
 		if err := outgrown(p.Mirror); err != nil {
