@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/exemplar"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 )
 
@@ -58,7 +59,7 @@ func (m *metrics) trackPolls(parked func() int) {
 
 func (m *metrics) observe(o webapi.Outcome) {
 	m.requests.WithLabelValues(o.Op, strconv.Itoa(o.Status)).Inc()
-	m.seconds.WithLabelValues(o.Op).Observe(o.Took.Seconds())
+	exemplar.Observe(m.seconds.WithLabelValues(o.Op), o.Took, o.Span)
 	m.in.Add(float64(o.In))
 	m.out.Add(float64(o.Out))
 }

@@ -22,7 +22,7 @@ import (
 func (i *Instance) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", i.health)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(i.Registry, promhttp.HandlerOpts{Registry: i.Registry}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(i.Registry, promhttp.HandlerOpts{Registry: i.Registry, EnableOpenMetrics: true}))
 	if i.pprof {
 		mux.HandleFunc("/debug/pprof/", pprof.Index)
 		mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)

@@ -146,7 +146,7 @@ func New(o Options) *Server {
 	}}))
 	s.app.Use(fromAnywhere)
 	s.app.Get("/health", s.health)
-	s.app.Get("/metrics", s.guardMetrics, adaptor.HTTPHandler(promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{})))
+	s.app.Get("/metrics", s.guardMetrics, adaptor.HTTPHandler(promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{EnableOpenMetrics: true})))
 	s.app.Get("/check", s.checkDomain)
 	s.console()
 	s.routes()

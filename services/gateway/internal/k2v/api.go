@@ -135,7 +135,6 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	}
 	if err != nil {
 		resp = a.answer(c.ctx, r, err)
-		c.root.Fail(err, resp.Status)
 	}
 	if resp.Park != nil {
 		c.memory.Release()
@@ -186,7 +185,7 @@ func (c *call) received() int64 {
 
 // account tells what a request came to.
 func (a *API) account(root requesttrace.Root, id string, start time.Time, out webapi.Outcome) {
-	out.Took = a.Now().Sub(start)
+	out.Took, out.Span = a.Now().Sub(start), root.Context()
 	root.End(attribute.String(attrRequestID, id), out.Status, out.In, out.Out)
 	a.Observe(out)
 }
@@ -235,16 +234,19 @@ func unescape(s string) (string, error) {
 	return out, nil
 }
 
+func (a *API) verify(c *call) (*sigv4.Identity, error) {
+	return a.verifier.Verify(&sigv4.Request{
+		Method: c.req.Method, RawPath: c.req.RawPath, RawQuery: c.req.RawQuery,
+		Host: c.req.Host, HTTP10: !c.req.Chunks, Headers: c.headers,
+	})
+}
+
 // admit checks who asks and whether they may. It reads nothing of the body.
 func (a *API) admit(c *call) (err error) {
 	if c.route == preflight {
 		return nil // browsers do not sign it
 	}
-	signed := sigv4.Request{
-		Method: c.req.Method, RawPath: c.req.RawPath, RawQuery: c.req.RawQuery,
-		Host: c.req.Host, HTTP10: !c.req.Chunks, Headers: c.headers,
-	}
-	c.id, err = a.Identify(c.ctx, c.view, func() (*sigv4.Identity, error) { return a.verifier.Verify(&signed) })
+	c.id, err = a.Identify(c.ctx, c.view, func() (*sigv4.Identity, error) { return a.verify(c) })
 	if err != nil {
 		return err
 	}
@@ -316,14 +318,17 @@ func (a *API) run(c *call) (*httpd.Response, error) {
 // refused from its headers.
 func (a *API) Expect(ctx context.Context, r *httpd.Request) *httpd.Response {
 	c := &call{ctx: ctx, req: r, view: a.View(), admission: new(access.Admission)}
-	err := c.resolve()
+	op, err := "Unknown", c.resolve()
 	if err == nil {
-		err = a.admit(c)
+		op, err = c.route.op, a.admit(c)
 	}
 	if err == nil {
 		return nil
 	}
-	return a.answer(ctx, r, err)
+	ctx, root := a.begin(ctx, c, op) // Serve traces a request that is accepted
+	resp := a.answer(ctx, r, err)
+	a.account(root, r.ID, a.Now(), webapi.Outcome{Op: op, Status: resp.Status, About: a.about(c, err)})
+	return resp
 }
 
 // Fail implements httpd.Handler.
@@ -331,6 +336,7 @@ func (a *API) Fail(r *httpd.Request, p httpd.Problem) *httpd.Response {
 	c := &call{req: r, view: a.View()}
 	_ = c.locate() // what names no bucket has no rules
 	resp := a.errorResponse(r, &webapi.Error{Code: problems[p]})
+	requesttrace.Refused(a.Tracer, "k2v", attribute.String(attrRequestID, r.ID), resp.Status, problems[p].Name)
 	resp.Header = append(resp.Header, c.cors()...)
 	return resp
 }

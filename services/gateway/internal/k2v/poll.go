@@ -153,7 +153,6 @@ func (w *waiting[T]) Resume(ctx context.Context, r *httpd.Request, over bool) *h
 	resp, err := w.look(metaapi.WithAdmission(ctx, w.admission), r, over, memory)
 	if err != nil {
 		resp = w.api.answer(ctx, r, err)
-		root.Fail(err, resp.Status)
 	}
 	if resp == nil {
 		root.Pause(attribute.String(attrRequestID, r.ID))

@@ -6,6 +6,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 )
 
 // attrRequestID is what the client knows a request by.
@@ -13,7 +14,8 @@ const attrRequestID = "k2v.request_id"
 
 // begin begins the trace of a request.
 func (a *API) begin(ctx context.Context, c *call, op string) (context.Context, requesttrace.Root) {
-	ctx, root := requesttrace.Begin(ctx, a.Tracer, "k2v", op)
+	ctx, opts := requesttrace.Parent(ctx, a.Tracer, c.req, func() (*sigv4.Identity, error) { return a.verify(c) })
+	ctx, root := requesttrace.Begin(ctx, a.Tracer, "k2v", op, opts...)
 	if !root.Recording() {
 		return ctx, root
 	}

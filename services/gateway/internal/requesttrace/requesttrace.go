@@ -6,12 +6,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/wire/span"
 )
@@ -24,11 +26,11 @@ type Root struct {
 }
 
 // Begin begins the trace of a request to an API for an operation.
-func Begin(ctx context.Context, t trace.Tracer, api, op string) (context.Context, Root) {
+func Begin(ctx context.Context, t trace.Tracer, api, op string, opts ...trace.SpanStartOption) (context.Context, Root) {
 	if _, off := t.(noop.Tracer); off {
 		return ctx, Root{span: noop.Span{}}
 	}
-	ctx, s := t.Start(ctx, api+"."+op, trace.WithSpanKind(trace.SpanKindServer))
+	ctx, s := t.Start(ctx, api+"."+op, append(opts, trace.WithSpanKind(trace.SpanKindServer))...)
 	r := Root{span: s}
 	if s.IsRecording() {
 		ctx, r.tally = span.WithTally(ctx)
@@ -42,17 +44,36 @@ func (r Root) Recording() bool { return r.tally != nil }
 // Set says what the request is.
 func (r Root) Set(is ...attribute.KeyValue) { r.span.SetAttributes(is...) }
 
-// Fail notes why a request was refused. That a client asked for something that
-// is not there or that it may not have is no failure of this server. The text
-// of an error may hold a key: it is in the log, under the request's id.
-func (r Root) Fail(err error, status int) {
-	if r.tally == nil {
+// Context identifies the span.
+func (r Root) Context() trace.SpanContext { return r.span.SpanContext() }
+
+// Fail records the error of a request on the span of ctx. Only a server error sets the span's
+// status. The text of the error may contain an object key, and stays in the log.
+func Fail(ctx context.Context, err error, status int, code string) {
+	s := trace.SpanFromContext(ctx)
+	if !s.IsRecording() {
 		return
 	}
-	r.span.SetAttributes(attribute.String("error.type", fault.KindOf(err).String()))
+	s.SetAttributes(attribute.String("error.type", fault.KindOf(err).String()), attribute.String("hangar.error_code", code))
 	if status >= http.StatusInternalServerError {
-		r.span.SetStatus(codes.Error, fault.KindOf(err).String())
+		setError(s, err)
 	}
+}
+
+func setError(s trace.Span, err error) {
+	s.SetStatus(codes.Error, fault.KindOf(err).String())
+	if nodes := failednodes.Of(err); len(nodes) > 0 {
+		s.SetAttributes(attribute.String("hangar.failed_nodes", strings.Join(nodes, ",")))
+	}
+}
+
+// Refused records a request that was answered with an error before it reached an operation.
+func Refused(t trace.Tracer, api string, id attribute.KeyValue, status int, code string) {
+	_, root := Begin(context.Background(), t, api, "Unknown")
+	if root.Set(attribute.String("hangar.error_code", code)); status >= http.StatusInternalServerError {
+		root.span.SetStatus(codes.Error, code)
+	}
+	root.End(id, status, 0, 0)
 }
 
 // Broken notes that the response did not reach the client as a whole. That is an error if the
@@ -64,7 +85,7 @@ func (r Root) Broken(err error) {
 	kind := fault.KindOf(err)
 	r.span.AddEvent("response broken off", trace.WithAttributes(attribute.String("error.type", kind.String())))
 	if _, storage := errors.AsType[*fault.Error](err); storage && kind != fault.Canceled {
-		r.span.SetStatus(codes.Error, kind.String())
+		setError(r.span, err)
 	}
 }
 

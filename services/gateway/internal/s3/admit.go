@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
@@ -47,15 +48,18 @@ func (a *API) admit(x *exchange) error {
 
 // authenticate verifies the signature. Operations on a bucket or an object may be anonymous.
 func (a *API) authenticate(r *request) (*sigv4.Identity, error) {
-	signed := sigv4.Request{
-		Method: r.req.Method, RawPath: r.req.RawPath, RawQuery: r.req.RawQuery,
-		Host: r.req.Host, HostBucket: virtualBucket(r.req.Host, a.RootDomain), HTTP10: !r.req.Chunks, Headers: r.headers,
-	}
-	identity, err := a.Identify(r.ctx, r.view, func() (*sigv4.Identity, error) { return a.verifier.Verify(&signed) })
+	identity, err := a.Identify(r.ctx, r.view, func() (*sigv4.Identity, error) { return a.verify(r.req, r.headers) })
 	if errors.Is(err, sigv4.ErrNoCredentials) && r.route.need != access.Known {
 		return anonymousIdentity(r.headers)
 	}
 	return identity, err
+}
+
+func (a *API) verify(r *httpd.Request, headers sigv4.Headers) (*sigv4.Identity, error) {
+	return a.verifier.Verify(&sigv4.Request{
+		Method: r.Method, RawPath: r.RawPath, RawQuery: r.RawQuery,
+		Host: r.Host, HostBucket: virtualBucket(r.Host, a.RootDomain), HTTP10: !r.Chunks, Headers: headers,
+	})
 }
 
 // refreshView fetches the newest control state for operations whose response contains control state

@@ -11,8 +11,10 @@ import (
 
 	"go.opentelemetry.io/otel/attribute"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
+	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/watch"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
@@ -128,19 +130,18 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	}
 	if err != nil {
 		resp = a.answer(x, err)
-		root.Fail(err, resp.Status)
 		x.delayLastRetry(a.Now().Sub(start))
 	}
 	a.setCommonHeaders(x, resp)
 	a.share(x, resp)
 	status := resp.Status
 	resp.Done = func(sent int64, err error) {
-		out := webapi.Outcome{Op: op, Status: status, Out: sent, Took: a.Now().Sub(start), Request: r, About: a.requestInfo(x, resp)}
+		out := webapi.Outcome{Op: op, Status: status, Out: sent, Took: a.Now().Sub(start), Request: r, About: a.requestInfo(x, resp), Span: root.Context()}
 		if r.Body != nil {
 			out.In = r.Body.Count()
 		}
 		if err != nil {
-			a.Log.WarnContext(ctx, "response broken off", "request", r.ID, "op", op, "sent", sent, "error", err)
+			a.Log.WarnContext(ctx, "response broken off", "request", r.ID, "op", op, "sent", sent, "error", err, "failed_nodes", failednodes.Of(err))
 			root.Broken(err)
 		}
 		root.End(attribute.String("aws.request_id", r.ID), out.Status, out.In, out.Out)
@@ -195,7 +196,10 @@ func (a *API) Expect(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if err == nil {
 		return nil
 	}
+	ctx, root := a.begin(ctx, x.request, x.operation()) // Serve traces an upload that is accepted
+	x.ctx = ctx
 	resp := a.answer(x, err)
+	root.End(attribute.String("aws.request_id", r.ID), resp.Status, 0, 0)
 	a.Observe(webapi.Outcome{Op: x.operation(), Status: resp.Status, Request: r, About: a.requestInfo(x, resp)})
 	return resp
 }
@@ -205,6 +209,7 @@ func (a *API) Fail(r *httpd.Request, p httpd.Problem) *httpd.Response {
 	x := a.exchange(context.Background(), r)
 	x.at, _ = locate(r.Host, r.RawPath, a.RootDomain) // a path that names no bucket has no rules
 	resp := errorResponse(r, &webapi.Error{Code: problems[p]})
+	requesttrace.Refused(a.Tracer, "s3", attribute.String("aws.request_id", r.ID), resp.Status, problems[p].Name)
 	a.share(x, resp)
 	return resp
 }

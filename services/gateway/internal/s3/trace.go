@@ -6,11 +6,13 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
+	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 )
 
 // begin begins the trace of a request.
 func (a *API) begin(ctx context.Context, r *request, op string) (context.Context, requesttrace.Root) {
-	ctx, root := requesttrace.Begin(ctx, a.Tracer, "s3", op)
+	ctx, opts := requesttrace.Parent(ctx, a.Tracer, r.req, func() (*sigv4.Identity, error) { return a.verify(r.req, headersOf(r.req)) })
+	ctx, root := requesttrace.Begin(ctx, a.Tracer, "s3", op, opts...)
 	if !root.Recording() {
 		return ctx, root
 	}

@@ -78,7 +78,7 @@ func (s *Sites) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 			root.Broken(err)
 		}
 		root.End(attribute.String("aws.request_id", r.ID), resp.Status, 0, sent)
-		s.Observe(webapi.Outcome{Op: r.Method, Status: resp.Status, Out: sent, Took: s.Now().Sub(start), About: s.requestInfo(r, resp)})
+		s.Observe(webapi.Outcome{Op: r.Method, Status: resp.Status, Out: sent, Took: s.Now().Sub(start), About: s.requestInfo(r, resp), Span: root.Context()})
 	}
 	return resp
 }
@@ -108,6 +108,7 @@ func (s *Sites) serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	})
 	switch {
 	case err != nil:
+		s.LogFailure(ctx, r, describe(err), err)
 		return s.errorPage(r, describe(err))
 	case b.Website == nil:
 		return s.errorPage(r, &webapi.Error{Code: noSuchSite})

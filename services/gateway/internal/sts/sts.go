@@ -19,7 +19,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"go.opentelemetry.io/otel/attribute"
+
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
@@ -103,9 +106,12 @@ var table = webapi.Table{
 // Serve answers one request.
 func (s *Service) Serve(ctx context.Context, r *httpd.Request) (resp *httpd.Response) {
 	start, out := s.Now(), webapi.Outcome{Op: "Unknown", About: s.About(audit.ViaSTS, r)}
+	ctx, root := requesttrace.Begin(ctx, s.Tracer, "sts", "Request")
 	defer func() {
 		if resp != nil { // resp is nil after a panic
-			out.Status, out.Took = resp.Status, s.Now().Sub(start)
+			out.Status, out.Took, out.Span = resp.Status, s.Now().Sub(start), root.Context()
+			root.Set(attribute.String("rpc.method", out.Op))
+			root.End(attribute.String("aws.request_id", r.ID), resp.Status, max(r.ContentLength, 0), int64(len(resp.Body)))
 			s.Observe(out)
 		}
 	}()

@@ -15,8 +15,10 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
+	"hangar.example/hangar.git/internal/failednodes"
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/internal/access"
@@ -36,6 +38,8 @@ type Outcome struct {
 	// Request is what was asked; nil where nobody may be told of it.
 	Request *httpd.Request
 	About   About
+	// Span is the root span of the request; zero without tracing.
+	Span trace.SpanContext
 }
 
 // Options is what every API is built of. View is needed.
@@ -218,8 +222,8 @@ func (o *Options) Identify(ctx context.Context, v access.Directory, verify func(
 	return verify()
 }
 
-// LogFailure notes that a request failed with err, which clients are told as e.
-// What is not their doing, nor that of somebody who gave up, is an error here.
+// LogFailure records in the log and in the trace that a request failed with err, which the client
+// receives as e. Only failures of the server are logged as errors.
 func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, err error) {
 	level := slog.LevelDebug
 	if e.Status >= http.StatusInternalServerError && e.Status != http.StatusNotImplemented &&
@@ -230,5 +234,9 @@ func (o *Options) LogFailure(ctx context.Context, r *httpd.Request, e *Error, er
 	if o.RecordDenial(r, e, err); r.Denial != nil {
 		attrs = append(attrs, "reason", r.Denial.Reason)
 	}
+	if nodes := failednodes.Of(err); len(nodes) > 0 {
+		attrs = append(attrs, "failed_nodes", nodes)
+	}
+	requesttrace.Fail(ctx, err, e.Status, e.Name)
 	o.Log.Log(ctx, level, "request failed", attrs...)
 }
