@@ -224,7 +224,7 @@ observe-test: runner compose-images $(JAEGER) $(COLLECTOR) $(PROMETHEUS) ## the 
 
 trace-test: runner build $(JAEGER) $(COLLECTOR) ## one request is one trace, as a real trace backend (Jaeger) shows it, also through the collector
 	$(SAY) "Traces in Jaeger"
-	@JAEGER_BIN=$(JAEGER) COLLECTOR_BIN=$(COLLECTOR) $(TEST) tests:./e2e $(FRESH) -run=TestJaeger
+	@JAEGER_BIN=$(JAEGER) COLLECTOR_BIN=$(COLLECTOR) $(TEST) tests:./e2e $(FRESH) -run='TestJaeger|TestCollector'
 
 kubernetes-test: clients ## the Helm chart's pods as containers of Docker: they form a cluster, also while they are replaced
 	$(SAY) "Images for the pods"

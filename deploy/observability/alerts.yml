@@ -1,5 +1,5 @@
-# Alert rules of a Hangar cluster. Each has a section of the same name in
-# docs/operations/observe.md that says what it means and what to do.
+# Alert rules of a Hangar cluster. Each links to its runbook in docs/operations/observe.md.
+# Set Prometheus's external label hangar_docs to the URL of your copy of docs/.
 groups:
   - name: hangar
     rules:
@@ -7,50 +7,70 @@ groups:
         expr: up{service=~"gateway|admin|meta|blocks|nats|server"} == 0
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} is not scraped"}
+        annotations:
+          summary: "{{ $labels.instance }} is not scraped"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarprocessdown'
       - alert: HangarNoGateway # those that stop leave the DNS, and with it Prometheus
         expr: absent(up{service="gateway"} == 1 or hangar_s3_requests_active) # the metric covers a single server
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "No gateway answers: S3 and K2V are down"}
+        annotations:
+          summary: "No gateway answers: S3 and K2V are down"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarnogateway'
       - alert: HangarProcessFailing
         expr: hangar_health_ok == 0 unless on (instance) (hangar_meta_disk_failing == 1 or hangar_blocks_disk_failing == 1)
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} fails its check {{ $labels.check }}"}
+        annotations:
+          summary: "{{ $labels.instance }} fails its check {{ $labels.check }}"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarprocessfailing'
       - alert: HangarNodeDown
         expr: max by (id, service, zone) (hangar_cluster_node_up{service=~"meta|blocks"}) == 0
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.service }} node {{ $labels.id }} in {{ $labels.zone }} is silent"}
+        annotations:
+          summary: "{{ $labels.service }} node {{ $labels.id }} in {{ $labels.zone }} is silent"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarnodedown'
       - alert: HangarPartitionsWithoutQuorum
         expr: min(hangar_cluster_partitions_quorum) < max(hangar_cluster_partitions)
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "Some objects can be neither written nor read for certain"}
+        annotations:
+          summary: "Some objects can be neither written nor read for certain"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarpartitionswithoutquorum'
       - alert: HangarNotHealthy
         expr: min(hangar_cluster_healthy) == 0
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "The cluster has not been healthy for 15 minutes"}
+        annotations:
+          summary: "The cluster has not been healthy for 15 minutes"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarnothealthy'
       - alert: HangarBackupFailed
         expr: min by (name) (hangar_cluster_problem_start_timestamp_seconds{name=~"backup-.*"})
         labels: {severity: warning}
-        annotations: {summary: "Backups need attention: {{ $labels.name }}"}
+        annotations:
+          summary: "Backups need attention: {{ $labels.name }}"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarbackupfailed'
       - alert: HangarDirectoryFailing
         expr: hangar_blocks_directory_state{state="failing"} == 1
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} cannot write to {{ $labels.directory }}"}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to {{ $labels.directory }}"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangardirectoryfailing'
       - alert: HangarDiskFailing
         expr: hangar_meta_disk_failing == 1 or hangar_blocks_disk_failing == 1
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} takes no writes: its disk fails, is full or stalls"}
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes: its disk fails, is full or stalls"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangardiskfailing'
       - alert: HangarMetadataNeedsRestart
         expr: hangar_meta_commit_broken == 1
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} takes no writes until it is restarted"}
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes until it is restarted"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarmetadataneedsrestart'
       - alert: HangarDiskFilling
         expr: >-
           (hangar_meta_disk_free_bytes - hangar_meta_disk_reserve_bytes) / hangar_meta_disk_size_bytes < 0.1
@@ -61,76 +81,106 @@ groups:
           or hangar_broker_disk_free_bytes < 2e9
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "The disks of {{ $labels.instance }} are nearly full"}
+        annotations:
+          summary: "The disks of {{ $labels.instance }} are nearly full"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangardiskfilling'
       - alert: HangarResyncErrors
         expr: hangar_blocks_resync_errored_blocks > 0
         for: 30m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} cannot bring {{ $value }} blocks to where they belong"}
+        annotations:
+          summary: "{{ $labels.instance }} cannot bring {{ $value }} blocks to where they belong"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarresyncerrors'
       - alert: HangarWorkFailing
         expr: hangar_worker_consecutive_errors{worker!="resync"} > 0
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.worker }} on {{ $labels.instance }} fails again and again"}
+        annotations:
+          summary: "{{ $labels.worker }} on {{ $labels.instance }} fails again and again"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarworkfailing'
       - alert: HangarCorruption
         expr: increase(hangar_blocks_corrupt_reads_total[1h]) > 0 or increase(hangar_meta_corrupt_bodies_total[1h]) > 0
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} read data from its disk that is not what was written"}
+        annotations:
+          summary: "{{ $labels.instance }} read data from its disk that is not what was written"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarcorruption'
       - alert: HangarRowsNotRepaired
         expr: increase(hangar_meta_repair_failed_rows_total[1h]) > 0
         for: 15m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} found rows that differ and could not repair them"}
+        annotations:
+          summary: "{{ $labels.instance }} found rows that differ and could not repair them"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarrowsnotrepaired'
       - alert: HangarErrorRatio
         expr: >-
           sum(rate(hangar_s3_requests_total{status=~"5..",status!="501"}[5m])) / sum(rate(hangar_s3_requests_total[5m])) > 0.01
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $value | humanizePercentage }} of S3 requests fail"}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of S3 requests fail"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarerrorratio'
       - alert: HangarSlow
         expr: >-
           histogram_quantile(0.95, sum by (le) (rate(hangar_s3_request_duration_seconds_bucket{operation=~"HeadObject|DeleteObject"}[5m]))) > 1
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "One in twenty requests for metadata takes longer than a second"}
+        annotations:
+          summary: "One in twenty requests for metadata takes longer than a second"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarslow'
       - alert: HangarBarrierTimeouts
         expr: increase(hangar_cluster_barrier_timeouts_total[15m]) > 0
         labels: {severity: warning}
-        annotations: {summary: "Changes of keys, buckets or layout reach some process late"}
+        annotations:
+          summary: "Changes of keys, buckets or layout reach some process late"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarbarriertimeouts'
       - alert: HangarNATSFlapping
         expr: increase(hangar_nats_reconnects_total[15m]) > 3
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} keeps losing its connection to NATS"}
+        annotations:
+          summary: "{{ $labels.instance }} keeps losing its connection to NATS"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarnatsflapping'
       - alert: HangarReplicationBehind
         expr: max by (target) (hangar_replication_behind_seconds) > 86400 or max by (target) (hangar_replication_blocked_buckets) > 0
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "Replication to {{ $labels.target }} is blocked, or more than a day behind"}
+        annotations:
+          summary: "Replication to {{ $labels.target }} is blocked, or more than a day behind"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarreplicationbehind'
       - alert: HangarReplicationIncomplete
         expr: max by (target) (hangar_replication_refused_changes) > 0
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.target }} lacks versions that cannot be copied, or is ahead of a restored bucket"}
+        annotations:
+          summary: "{{ $labels.target }} lacks versions that cannot be copied, or is ahead of a restored bucket"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarreplicationincomplete'
       - alert: HangarEventTargetUnknown
         expr: max by (target) (hangar_events_unknown_target_buckets) > 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Events for {{ $labels.target }} pile up: no admin process knows that target"}
+        annotations:
+          summary: "Events for {{ $labels.target }} pile up: no admin process knows that target"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangareventtargetunknown'
       - alert: HangarEventsWaiting
         expr: max by (target) (hangar_events_waiting) > 0
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.target }} has not accepted its events for an hour"}
+        annotations:
+          summary: "{{ $labels.target }} has not accepted its events for an hour"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangareventswaiting'
       - alert: HangarCertificateExpires
         expr: >-
           hangar_certificate_expiry_timestamp_seconds - time() < 14 * 86400
           unless hangar_certificate_expiry_timestamp_seconds - time() > hangar_certificate_lifetime_seconds / 4
         labels: {severity: warning}
-        annotations: {summary: "The certificate of {{ $labels.instance }} ({{ $labels.setting }}) expires in {{ $value | humanizeDuration }}"}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} ({{ $labels.setting }}) expires in {{ $value | humanizeDuration }}"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarcertificateexpires'
       - alert: HangarCertificateNotRenewed # 5 days before a 90-day certificate expires, and 1.5 for a six-day one
         expr: >-
           hangar_acme_certificate_expiry_timestamp_seconds - time()
           < max_over_time((hangar_acme_certificate_expiry_timestamp_seconds - time())[15d:1h]) / 4
         for: 30m
         labels: {severity: warning}
-        annotations: {summary: "The ACME certificate of {{ $labels.domain }} is missing or overdue for renewal"}
+        annotations:
+          summary: "The ACME certificate of {{ $labels.domain }} is missing or overdue for renewal"
+          runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarcertificatenotrenewed'

@@ -3,6 +3,7 @@ rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
   - interval: 1m
+    external_labels: {hangar_docs: /docs}
     input_series:
       - {series: 'hangar_meta_commit_broken{instance="meta1:3905"}', values: '0 0 1 1 1'}
       - {series: 'hangar_cluster_partitions{instance="admin:3905"}', values: '256x9'}
@@ -32,46 +33,47 @@ tests:
         alertname: HangarMetadataNeedsRestart
         exp_alerts:
           - exp_labels: {severity: critical, instance: "meta1:3905"}
-            exp_annotations: {summary: "meta1:3905 takes no writes until it is restarted"}
+            exp_annotations: {summary: "meta1:3905 takes no writes until it is restarted", runbook_url: "/docs/operations/observe.md#hangarmetadataneedsrestart"}
       - {eval_time: 1m, alertname: HangarPartitionsWithoutQuorum, exp_alerts: []}
       - eval_time: 5m
         alertname: HangarPartitionsWithoutQuorum
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Some objects can be neither written nor read for certain"}
+            exp_annotations: {summary: "Some objects can be neither written nor read for certain", runbook_url: "/docs/operations/observe.md#hangarpartitionswithoutquorum"}
       - {eval_time: 2m, alertname: HangarDirectoryFailing, exp_alerts: []}
       - eval_time: 3m
         alertname: HangarDirectoryFailing
         exp_alerts:
           - exp_labels: {severity: warning, instance: "blocks1:3905", directory: /disk2, state: failing}
-            exp_annotations: {summary: "blocks1:3905 cannot write to /disk2"}
+            exp_annotations: {summary: "blocks1:3905 cannot write to /disk2", runbook_url: "/docs/operations/observe.md#hangardirectoryfailing"}
       - {eval_time: 15m, alertname: HangarDirectoryFailing, exp_alerts: []}
       - {eval_time: 5m, alertname: HangarDiskFilling, exp_alerts: []}
       - eval_time: 15m
         alertname: HangarDiskFilling
         exp_alerts:
           - exp_labels: {severity: warning, instance: "blocks1:3905"}
-            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full"}
+            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full", runbook_url: "/docs/operations/observe.md#hangardiskfilling"}
       - eval_time: 25m
         alertname: HangarDiskFilling
         exp_alerts:
           - exp_labels: {severity: warning, instance: "blocks1:3905"}
-            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full"}
+            exp_annotations: {summary: "The disks of blocks1:3905 are nearly full", runbook_url: "/docs/operations/observe.md#hangardiskfilling"}
           - exp_labels: {severity: warning, instance: "blocks2:3905"}
-            exp_annotations: {summary: "The disks of blocks2:3905 are nearly full"}
+            exp_annotations: {summary: "The disks of blocks2:3905 are nearly full", runbook_url: "/docs/operations/observe.md#hangardiskfilling"}
       - {eval_time: 5m, alertname: HangarNoGateway, exp_alerts: []}
       - eval_time: 10m # it has left the DNS
         alertname: HangarNoGateway
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "No gateway answers: S3 and K2V are down"}
+            exp_annotations: {summary: "No gateway answers: S3 and K2V are down", runbook_url: "/docs/operations/observe.md#hangarnogateway"}
       - eval_time: 5m
         alertname: HangarProcessFailing
         exp_alerts:
           - exp_labels: {severity: warning, instance: "nats-1:3905", check: ready}
-            exp_annotations: {summary: "nats-1:3905 fails its check ready"}
+            exp_annotations: {summary: "nats-1:3905 fails its check ready", runbook_url: "/docs/operations/observe.md#hangarprocessfailing"}
       - {eval_time: 20m, alertname: HangarErrorRatio, exp_alerts: []}
   - interval: 1m
+    external_labels: {hangar_docs: /docs}
     input_series:
       - {series: 'hangar_replication_refused_changes{instance="admin:3905",target="parents"}', values: '0 2x70 0x10'}
       - {series: 'hangar_events_unknown_target_buckets{instance="admin:3905",target="webhook:orders"}', values: '1x15'}
@@ -82,18 +84,18 @@ tests:
         alertname: HangarReplicationIncomplete
         exp_alerts:
           - exp_labels: {severity: warning, target: parents}
-            exp_annotations: {summary: "parents lacks versions that cannot be copied, or is ahead of a restored bucket"}
+            exp_annotations: {summary: "parents lacks versions that cannot be copied, or is ahead of a restored bucket", runbook_url: "/docs/operations/observe.md#hangarreplicationincomplete"}
       - {eval_time: 75m, alertname: HangarReplicationIncomplete, exp_alerts: []}
       - eval_time: 12m
         alertname: HangarEventTargetUnknown
         exp_alerts:
           - exp_labels: {severity: warning, target: "webhook:orders"}
-            exp_annotations: {summary: "Events for webhook:orders pile up: no admin process knows that target"}
+            exp_annotations: {summary: "Events for webhook:orders pile up: no admin process knows that target", runbook_url: "/docs/operations/observe.md#hangareventtargetunknown"}
       - eval_time: 65m
         alertname: HangarEventsWaiting
         exp_alerts:
           - exp_labels: {severity: warning, target: "webhook:mail"}
-            exp_annotations: {summary: "webhook:mail has not accepted its events for an hour"}
+            exp_annotations: {summary: "webhook:mail has not accepted its events for an hour", runbook_url: "/docs/operations/observe.md#hangareventswaiting"}
   - name: a single server
     interval: 1m
     input_series:

@@ -150,7 +150,7 @@ func TestJaegerShowsWhatTheCollectorPassesOn(t *testing.T) {
 	listen := harness.FreeAddr(t)
 	file := shippedBut(t, "otel-collector.yaml", [][2]string{
 		{"0.0.0.0:4318", listen}, {"0.0.0.0:4317", harness.FreeAddr(t)}, {"jaeger:4317", j.grpc},
-		{"decision_wait: 10s", "decision_wait: 1s"}, {"sampling_percentage: 5}", "sampling_percentage: 100}"},
+		{"sampling_percentage: 5}", "sampling_percentage: 100}"},
 		{"service:\n", "service:\n  telemetry: {metrics: {level: none}}\n"}, // its own metrics would be on a fixed port
 	})
 	p := harness.Run(t, nil, path, "--config", file)

@@ -110,6 +110,9 @@ func TestAlerts(t *testing.T) {
 	for _, g := range rules.Groups {
 		for _, r := range g.Rules {
 			check(t, r.Alert, r.Expr, known)
+			if link := r.Annotations["runbook_url"]; !strings.HasSuffix(link, "/operations/observe.md#"+strings.ToLower(r.Alert)) {
+				t.Errorf("%s links to the runbook %q", r.Alert, link)
+			}
 			if !strings.Contains(guide, "\n### "+r.Alert+"\n") {
 				t.Errorf("docs/operations/observe.md has no section %s", r.Alert)
 			}

@@ -1,5 +1,11 @@
 # Where Grafana finds metrics and traces in the compose deployment.
 apiVersion: 1
 datasources:
-  - {name: Prometheus, uid: prometheus, type: prometheus, access: proxy, url: "http://prometheus:9090", isDefault: true}
+  - name: Prometheus
+    uid: prometheus
+    type: prometheus
+    access: proxy
+    url: "http://prometheus:9090"
+    isDefault: true
+    jsonData: {exemplarTraceIdDestinations: [{name: trace_id, datasourceUid: jaeger}]}
   - {name: Jaeger, uid: jaeger, type: jaeger, access: proxy, url: "http://jaeger:16686"}
