@@ -58,6 +58,8 @@ type file struct {
 	// that were written end. The log's append lock guards zeroed.
 	padded bool
 	zeroed int64
+	// writeback is the offset up to which writeback was started; guarded by the append lock.
+	writeback int64
 	// unsettled counts records that the index may still come to know.
 	unsettled atomic.Int64
 	// holes is how much of the file was given back to the disk.
@@ -198,9 +200,6 @@ func (s *file) spoil(err error) {
 	}
 }
 
-// writeBehind is the size from which a write is passed on to the disk at once.
-const writeBehind = 256 << 10
-
 // osFile is a file of the operating system. Unless told to keep it, what it has
 // synced it gives back to the page cache's free memory: blocks are read much later or never, the
 // cache belongs to what is read, and writing into memory that was just freed
@@ -216,9 +215,6 @@ type osFile struct {
 // WriteAt implements io.WriterAt.
 func (f *osFile) WriteAt(b []byte, off int64) (int, error) {
 	n, err := f.File.WriteAt(b, off)
-	if n >= writeBehind {
-		osfile.StartWriteback(f.File, off, int64(n)) // the disk begins while the next block is received
-	}
 	for end := off + int64(n); ; {
 		w := f.written.Load()
 		if end <= w || f.written.CompareAndSwap(w, end) {

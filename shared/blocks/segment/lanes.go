@@ -1,6 +1,10 @@
 package segment
 
-import "hangar.example/hangar.git/shared/blocks/blockapi"
+import (
+	"slices"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+)
 
 // Lane selects one of the files that a log appends to. Concurrent writers use different lanes, so
 // that the records of each stay together on the disk. Append uses lane 0, and an Ordered log must use
@@ -20,6 +24,23 @@ func (l *Log) AppendTo(lane Lane, b blockapi.Block) (Location, error) {
 		return l.append(lane, b, l.opts.ReserveBytes/2)
 	}
 	return l.append(lane, b, l.opts.ReserveBytes)
+}
+
+// The units of writeback for a single writer, and for several. File systems allocate space at
+// writeback, so short runs of several files would interleave on the disk.
+const shortRun, longRun = 1 << 20, 16 << 20
+
+// writeBehind lets the disk write the complete runs of s before end, while more blocks arrive. The
+// caller holds appending.
+func (l *Log) writeBehind(s *file, end int64) {
+	run := int64(shortRun)
+	if slices.ContainsFunc(l.active[:], func(f *file) bool { return f != nil && f != s && f.unsettled.Load() > 0 }) {
+		run = longRun
+	}
+	if f, ok := s.f.(cachedFile); ok && end-end%run > s.writeback {
+		f.StartWriteback(s.writeback, end-end%run-s.writeback)
+		s.writeback = end - end%run
+	}
 }
 
 // closeSideLane makes s take no more records if it is the file of a lane other than 0. The caller

@@ -105,6 +105,9 @@ type Log struct {
 	bytes     atomic.Int64
 	diskBytes int64
 
+	// fastReads counts the consecutive reads of large records that did not wait for a seek.
+	fastReads atomic.Int64
+
 	// intactAt is the time of the directory when all files were in it. It is Rescue's.
 	intactAt time.Time
 	// rescueErr says why files are not where they were; nil: they are.
@@ -350,6 +353,7 @@ func (l *Log) appendAll(lane Lane, all []blockapi.Block, records []Entry, reserv
 	err = s.write(records, all)
 	if err == nil {
 		l.pad(s, end)
+		l.writeBehind(s, end)
 	}
 	l.vitals.end(time.Now(), err)
 	if err != nil {
@@ -566,8 +570,7 @@ func (l *Log) Read(loc Location, buf []byte) error {
 		return err
 	}
 	l.vitals.read.Add(int64(len(buf)))
-	s.prefetch(loc)
-	return errors.Join(s.read(loc, buf), s.release())
+	return errors.Join(l.readAhead(s, loc, buf), s.release())
 }
 
 // Has reports whether there is a segment.

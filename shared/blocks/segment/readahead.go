@@ -2,6 +2,7 @@ package segment
 
 import (
 	"sync"
+	"time"
 
 	"hangar.example/hangar.git/shared/disk/osfile"
 )
@@ -22,13 +23,21 @@ const (
 	minRun, maxRun = 3 << 20, 16 << 20
 	// trackedReaders is the number of sequential readers that are recognized in one file.
 	trackedReaders = 8
+	// gapBytes is the gap that a hard disk reads in about the time of a seek.
+	gapBytes = 5 << 19
+	// Prefetching costs CPU time, so it pauses after fastStreak reads that each took less than seekTime.
+	fastStreak, seekTime = 32, 4 * time.Millisecond
 )
 
-// cachedFile is a File with control over the page cache. Both methods are only advice.
+// cachedFile is a File with control over the page cache. All methods are only advice.
 type cachedFile interface {
 	Prefetch(offset, length int64)
 	Evict(offset, length int64)
+	StartWriteback(offset, length int64)
 }
+
+// StartWriteback implements cachedFile.
+func (f *osFile) StartWriteback(offset, length int64) { osfile.StartWriteback(f.File, offset, length) }
 
 // Prefetch implements cachedFile.
 func (f *osFile) Prefetch(offset, length int64) { osfile.Prefetch(f.File, offset, length) }
@@ -47,6 +56,22 @@ func (l *Log) Evict(at Location) {
 	if f, ok := s.f.(cachedFile); ok {
 		f.Evict(at.Offset/pageBytes*pageBytes, at.StoredBytes+2*pageBytes) // partial pages would stay
 	}
+}
+
+// readAhead reads a record, with prefetching unless the page cache or the disk has been fast without.
+func (l *Log) readAhead(s *file, at Location, buf []byte) error {
+	if at.StoredBytes <= prefetchFrom {
+		return s.read(at, buf)
+	}
+	began := time.Now()
+	if l.fastReads.Add(1) <= fastStreak {
+		s.prefetch(at)
+	}
+	err := s.read(at, buf)
+	if time.Since(began) >= seekTime {
+		l.fastReads.Store(0)
+	}
+	return err
 }
 
 // prefetch announces the read of a record.
@@ -90,6 +115,8 @@ func (a *readAhead) plan(from, to int64) (int64, int64) {
 	if r.consumed >= sequentialFrom && 3*r.consumed >= 2*(r.end-r.start) && r.end > r.requested {
 		r.requested = r.end + min(max(r.consumed/8, minRun), maxRun)
 		from, to = min(from, frontier), r.requested
+	} else if from-frontier <= gapBytes {
+		from = min(from, frontier) // the read has probably overtaken the ones in between
 	}
 	copy(a.runs[1:slot+1], a.runs[:slot])
 	a.runs[0] = r

@@ -3,7 +3,10 @@ package segment
 import (
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 )
@@ -13,6 +16,8 @@ type coldFile struct {
 	*os.File
 	cached   map[int64]bool
 	requests int
+	// writebacks are the lengths of the ranges whose writeback was started.
+	writebacks []int64
 }
 
 func (f *coldFile) Prefetch(offset, length int64) {
@@ -22,6 +27,7 @@ func (f *coldFile) Prefetch(offset, length int64) {
 	}
 	if len(f.cached) > before {
 		f.requests++
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 
@@ -32,7 +38,32 @@ func (f *coldFile) ReadAt(b []byte, offset int64) (int, error) {
 	return f.File.ReadAt(b, offset)
 }
 
-func TestDiskReadsPerObject(t *testing.T) {
+func (f *coldFile) StartWriteback(_, length int64) { f.writebacks = append(f.writebacks, length) }
+
+func TestConcurrentWritersWriteLongRuns(t *testing.T) {
+	for lanes, run := range map[Lane]int64{1: 1 << 20, 2: 16 << 20} {
+		var last *coldFile
+		l := open(t, t.TempDir(), Options{OpenFile: func(path string, _ bool) (File, error) {
+			f, err := os.Create(path)
+			last = &coldFile{File: f}
+			return last, err
+		}}, nil)
+		l.opts.SegmentBytes = 1 << 30
+		block := blocktest.BlockOf(blocktest.Random(1 << 20))
+		for i := range 16 * lanes {
+			if _, err := l.AppendTo(i%lanes, block); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !slices.Equal(last.writebacks, slices.Repeat([]int64{run}, int(16<<20/run))) {
+			t.Errorf("%d lanes: runs of %v bytes, want %d each", lanes, last.writebacks, run)
+		}
+	}
+}
+
+func TestDiskReadsPerObject(t *testing.T) { synctest.Test(t, testDiskReadsPerObject) }
+
+func testDiskReadsPerObject(t *testing.T) {
 	f := &coldFile{}
 	l := open(t, t.TempDir(), Options{NoSync: true, OpenFile: func(path string, _ bool) (_ File, err error) {
 		f.File, err = os.Create(path)

@@ -128,6 +128,7 @@ type reader struct {
 	list        manifestPage  // the page of hashes in use
 	ahead       *manifestPage // the next page, which is being prefetched
 	window      []*fetch      // requested blocks, in order
+	started     chan struct{} // closed once the last background fetch has begun
 	width       int           // target length of window: see adapt
 	slow        bool          // the next block is requested without read-ahead
 	current     *fetch        // the block that the caller is reading
@@ -372,7 +373,14 @@ func (r *reader) send(f *fetch) {
 		r.get(f)
 	default:
 		f.inFlight.Store(true)
+		// Go runs the newest goroutine first, which would make a hard disk seek backwards.
+		previous, started := r.started, make(chan struct{})
+		r.started = started
 		f.arrived.Go(func() {
+			if previous != nil {
+				<-previous
+			}
+			close(started)
 			r.get(f)
 			f.inFlight.Store(false)
 		})
