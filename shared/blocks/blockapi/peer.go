@@ -69,6 +69,9 @@ type Listing struct {
 	After []byte
 	// Bytes is about how large the page may be.
 	Bytes int64
+	// DiskOrder, unless empty, replaces Span: blocks of these partitions are listed as they lie on
+	// the disk. Such a listing may omit blocks and owners, and release 1.0 returns an empty one.
+	DiskOrder Partitions
 }
 
 // Page is a stretch of a listing, in the order of hashes. A block with many

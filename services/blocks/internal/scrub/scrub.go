@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/store"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -165,28 +166,35 @@ func (t *Tasks) scrubNotes() []string {
 	return []string{fmt.Sprintf("this run or the last: %d blocks, %d MiB, %d corrupt", c.seen, c.bytes>>20, c.corrupt)}
 }
 
-// scrub reads some blocks and verifies them.
+// scrub verifies the next blocks in disk order. Its position follows a zero hash, so that it and
+// release 1.0, which scrubs in hash order, each take the other's cursor for the beginning.
 func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
-	c, began := decodeTally(cursor), time.Now()
-	hashes, err := t.store.Blocks(c.hash(), page)
-	if err != nil {
-		return work.Step{}, err
+	c, prefix := decodeTally(cursor), make([]byte, len(object.Hash{}))
+	if len(c.at) <= len(prefix) {
+		c = tally{at: prefix}
 	}
-	for i, h := range hashes {
-		if i > 0 && time.Since(began) >= piece {
-			return c.step(false), nil
-		}
-		n, err := t.store.Verify(ctx, h)
+	at := store.DecodeCursor(c.at[len(prefix):])
+	more, err := t.store.Walk(&at, piece, func(e segment.Entry) error {
+		n, err := t.store.Verify(ctx, e.Hash)
 		switch {
 		case fault.Is(err, fault.Corrupt):
 			c.corrupt++ // it is logged and queued by now
 		case fault.Is(err, fault.NotFound): // collected meanwhile
 		case err != nil:
-			return work.Step{}, err
+			return err
 		}
-		c.seen, c.bytes, c.at = c.seen+1, c.bytes+n, h[:]
+		c.seen, c.bytes = c.seen+1, c.bytes+n
+		return nil
+	})
+	if err != nil {
+		return work.Step{}, err
 	}
-	return c.step(len(hashes) < page), nil
+	c.at = at.Encode(prefix)
+	step := c.step(!more)
+	if more {
+		step.Progress = fmt.Sprintf("%.1f %%", 100*min(float64(at.Passed+at.Offset)/float64(at.Total+1), 1))
+	}
+	return step, nil
 }
 
 // queueAll queues some blocks, to be compared with all replicas one by one. What

@@ -335,15 +335,7 @@ func (m *mover) visitIndexed(id segment.ID) error {
 		return err // only the torn end that a crash leaves
 	}
 	m.job.budget = 0 // the records come in hash order, so there is no offset to resume from
-	for batch, err := range index.Select(m.store.index, func(b index.Block) bool { return b.Segment == id }) {
-		for i := 0; err == nil && i < len(batch); i++ {
-			err = m.visit(batch[i].Record())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return m.store.visitMatching(func(b index.Block) bool { return b.Segment == id }, m.visit)
 }
 
 // visit copies a record that is live, or is an intact copy of a missing block.

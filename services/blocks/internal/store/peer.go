@@ -22,6 +22,9 @@ func (s *Store) List(ctx context.Context, l blockapi.Listing) (p blockapi.Page, 
 	if _, err := s.Adopt(ctx, l.Epoch); err != nil {
 		return p, err
 	}
+	if len(l.DiskOrder) > 0 {
+		return s.listInDiskOrder(l)
+	}
 	if l.Complete && !s.complete(l.Partition, l.Epoch) {
 		return p, fault.New(fault.Unavailable, "partition %d is not complete here in epoch %d", l.Partition, l.Epoch)
 	}

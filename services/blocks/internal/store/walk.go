@@ -1,0 +1,131 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/layout"
+)
+
+// A page of a listing in disk order ends after so much content or time.
+const diskPageBytes, diskPageTime = 32 << 20, 500 * time.Millisecond
+
+// Cursor is a position in disk order. The zero value is the beginning.
+type Cursor struct {
+	Segment segment.ID
+	Offset  int64
+	// Total is the size of all segments, and Passed the size of the earlier ones.
+	Passed, Total int64
+}
+
+// DecodeCursor is the inverse of Encode. Any other input means the beginning.
+func DecodeCursor(b []byte) (c Cursor) {
+	if _, err := binary.Decode(b, binary.BigEndian, &c); err != nil {
+		return Cursor{}
+	}
+	return c
+}
+
+// Encode appends the cursor to b.
+func (c Cursor) Encode(b []byte) []byte {
+	b, _ = binary.Append(b, binary.BigEndian, c) // cannot fail for a type of fixed size
+	return b
+}
+
+// nextSegment moves c to the beginning of the next file, and returns false if there is none.
+func (s *Store) nextSegment(c *Cursor) bool {
+	var next Cursor
+	for _, seg := range s.log.Segments() {
+		if seg.ID > c.Segment && next.Segment == 0 {
+			next.Segment, next.Passed = seg.ID, next.Total
+		}
+		next.Total += seg.End
+	}
+	*c = next
+	return next.Segment != 0
+}
+
+// scanLive visits the live records of a segment from c on, and advances c. It returns errEnough once
+// enough returns true, and nil at the end of the file or at a header that cannot be read.
+func (s *Store) scanLive(c *Cursor, enough func() bool, visit func(segment.Entry) error) (err error) {
+	_ = s.log.ScanFrom(c.Segment, c.Offset, func(e segment.Entry) error { // c tells how far it came
+		var known index.Block
+		if known, _, err = s.find(e.Hash); err == nil && known.Segment == e.Segment && known.Offset == e.Offset {
+			err = visit(e)
+		}
+		if c.Offset = e.End(); err == nil && enough() {
+			err = errEnough
+		}
+		return err
+	})
+	return err
+}
+
+// Walk visits blocks in disk order for about the given time, and advances c. Blocks that are written
+// or moved meanwhile may be skipped or repeated. The index supplies the blocks that a scan cannot
+// find: at the beginning if they have no file, and after their file if it is corrupt or truncated.
+func (s *Store) Walk(c *Cursor, limit time.Duration, visit func(segment.Entry) error) (more bool, err error) {
+	var usage index.Usage
+	err = s.index.View(func(r kv.Reader) (err error) {
+		usage, err = index.SegmentUsage(r, c.Segment)
+		return err
+	})
+	if began := time.Now(); err == nil {
+		err = s.scanLive(c, func() bool { return time.Since(began) >= limit }, visit)
+	}
+	if errors.Is(err, errEnough) {
+		return true, nil
+	}
+	if err == nil && c.Segment == index.Nowhere {
+		err = s.visitMatching(func(b index.Block) bool { return !s.log.Has(b.Segment) }, visit)
+	} else if err == nil && usage.LiveBlocks > 0 && usage.End > c.Offset {
+		err = s.visitMatching(func(b index.Block) bool { return b.Segment == c.Segment && b.Offset >= c.Offset }, visit)
+	}
+	return err == nil && s.nextSegment(c), err
+}
+
+// visitMatching scans the whole index, and visits the matching blocks in hash order.
+func (s *Store) visitMatching(match func(index.Block) bool, visit func(segment.Entry) error) error {
+	for batch, err := range index.Select(s.index, match) {
+		for i := 0; err == nil && i < len(batch); i++ {
+			err = visit(batch[i].Record())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// listInDiskOrder reads the blocks that it lists, so that they are cached when the caller fetches them.
+func (s *Store) listInDiskOrder(l blockapi.Listing) (p blockapi.Page, err error) {
+	bits, ok := l.DiskOrder.Bits()
+	if !ok {
+		return p, fault.New(fault.Invalid, "no ring has %d partitions", 8*len(l.DiskOrder))
+	}
+	c, began, room, content := DecodeCursor(l.After), time.Now(), min(l.Bytes, maxPageBytes), int64(0)
+	enough := func() bool { return room <= 0 || content >= diskPageBytes || time.Since(began) >= diskPageTime }
+	err = s.scanLive(&c, enough, func(e segment.Entry) error {
+		if !l.DiskOrder.Has(layout.OfHash(e.Hash, bits)) || !s.readable(e.Location) {
+			return nil
+		}
+		return s.index.View(func(r kv.Reader) error {
+			one, err := index.List(r, blockapi.One(e.Hash), nil, 0) // with the first owner only
+			for _, entry := range one.Entries {
+				p.Entries = append(p.Entries, entry)
+				room, content = room-128-int64(len(entry.Owners[0].Key)), content+e.StoredBytes
+			}
+			return err
+		})
+	})
+	if errors.Is(err, errEnough) || err == nil && s.nextSegment(&c) {
+		p.Next, err = c.Encode(nil), nil
+	}
+	return p, err
+}
