@@ -2,6 +2,8 @@ package blocks_test
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"hangar.example/hangar.git/services/blocks"
@@ -21,10 +23,11 @@ func TestInterruptedUpload(t *testing.T) {
 		lane                   *rpc.Lane
 		restart, move, refused bool
 	}{
-		"undisturbed":                        {lane: rpc.NewLane()},
-		"a node in this process restarts":    {lane: rpc.NewLane(), restart: true, refused: true},
-		"a node in another process restarts": {restart: true},
-		"another node takes over":            {lane: rpc.NewLane(), move: true},
+		"undisturbed":                             {lane: rpc.NewLane()},
+		"a node in this process restarts":         {lane: rpc.NewLane(), restart: true},
+		"a node in this process loses its blocks": {lane: rpc.NewLane(), restart: true, refused: true},
+		"a node in another process restarts":      {restart: true},
+		"another node takes over":                 {lane: rpc.NewLane(), move: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			must := func(err error) {
@@ -40,6 +43,11 @@ func TestInterruptedUpload(t *testing.T) {
 			n, store := start(t, nats, c.lane, ctl, dir), client(t, nats, c.lane, ctl)
 			restart := func() {
 				must(n.stop())
+				if c.refused {
+					for _, name := range []string{"index", "segments", "commits"} {
+						must(os.RemoveAll(filepath.Join(dir, name)))
+					}
+				}
 				n = start(t, nats, c.lane, ctl, dir)
 			}
 			upload, contents := store.NewUpload(blocktest.Owner()), make(map[object.Hash][]byte)
@@ -75,5 +83,61 @@ func TestInterruptedUpload(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// syncs returns the number of segment syncs of a running node.
+func (c *cluster) syncs(id object.NodeID) uint64 {
+	families, err := c.nodes[id].telemetry.Registry.Gather()
+	for _, f := range families {
+		if f.GetName() == "hangar_blocks_sync_duration_seconds" {
+			return f.GetMetric()[0].GetHistogram().GetSampleCount()
+		}
+	}
+	c.t.Fatalf("no metric of syncs: %v", err)
+	return 0
+}
+
+// TestReplicasWriteSequentially checks that an upload and a refill each take one sync, and that the
+// refill keeps the order of the blocks.
+func TestReplicasWriteSequentially(t *testing.T) {
+	t.Parallel()
+	const count = 64
+	c := newCluster(t, 2, 2)
+	upload, position := c.NewUpload(blocktest.Owner()), make(map[object.Hash]int)
+	for i := range count {
+		if err := upload.Write(t.Context(), append(c.Buffer(2000)[:0], blocktest.Random(2000)...), func(h object.Hash) { position[h] = i }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := upload.Commit(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	spare := c.newNode()
+	c.nodes[spare] = startWith(t, c.nats, nil, c.ctl, c.dirs[spare], c.meta, func(cfg *blocks.Config) { cfg.RepairConcurrency = 1 })
+	c.changeTo(assignment(c.ids...))
+	for _, id := range c.ids {
+		if n := c.syncs(id); n != 1 {
+			t.Errorf("node %s: %d syncs", id, n)
+		}
+	}
+	listed := 0
+	for l := (blockapi.Listing{DiskOrder: blockapi.Partitions{0xff}, Bytes: 2000}); ; {
+		page, err := c.At(spare).List(t.Context(), l)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range page.Entries {
+			if position[e.Hash] != listed {
+				t.Fatalf("block %d is in place %d", position[e.Hash], listed)
+			}
+			listed++
+		}
+		if l.After = page.Next; l.After == nil {
+			break
+		}
+	}
+	if listed != count {
+		t.Errorf("%d of %d blocks are listed", listed, count)
 	}
 }

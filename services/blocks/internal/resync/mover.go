@@ -51,8 +51,11 @@ type Mover struct {
 	// sure are the partitions of which others are to leave, and whether this node is known
 	// to have all that they have. Guarded by mu.
 	sure map[layout.Partition]bool
-	skip []object.NodeID // guarded by mu: of the last order
-	err  string          // guarded by mu: the last that went wrong
+	// copied has the partitions that bulkCopy has tried, and expected their blocks. Guarded by mu.
+	copied   map[layout.Partition]bool
+	expected blockapi.Digest
+	skip     []object.NodeID // guarded by mu: of the last order
+	err      string          // guarded by mu: the last that went wrong
 }
 
 // fill counts the blocks of one partition: brought or found here, and in all.
@@ -122,6 +125,7 @@ func (m *Mover) sum(pr *nodeapi.Progress, unlisted int) {
 		pr.ItemsTotal += pr.ItemsTotal * int64(unlisted) / listed
 		pr.BytesTotal += pr.BytesTotal * int64(unlisted) / listed
 	}
+	pr.ItemsTotal, pr.BytesTotal = max(pr.ItemsTotal, m.expected.Blocks), max(pr.BytesTotal, m.expected.Bytes)
 }
 
 // isSure reports whether nothing of a partition is lost with the nodes that leave it. Where
@@ -158,7 +162,8 @@ func (m *Mover) Now() {
 // reset begins the figures of a newer epoch. The caller holds mu.
 func (m *Mover) reset(epoch uint64) {
 	if epoch > m.epoch {
-		m.epoch, m.skip, m.err = epoch, nil, ""
+		m.epoch, m.skip, m.err, m.expected = epoch, nil, "", blockapi.Digest{}
+		m.copied = make(map[layout.Partition]bool)
 		clear(m.filled)
 		clear(m.sure)
 	}
@@ -237,6 +242,13 @@ func (m *Mover) Pass(ctx context.Context) error {
 	m.mu.Lock()
 	m.reset(ring.Epoch)
 	m.mu.Unlock()
+	var needed []layout.Partition
+	for p := range layout.Partition(ring.Partitions()) {
+		if held, follows := m.Store.Held(p); follows && !ring.StandsBy(p, m.Self) && (!held.Complete || m.doubts(p)) {
+			needed = append(needed, p)
+		}
+	}
+	m.bulkCopy(ctx, ring, needed)
 	var mu sync.Mutex
 	var errs []error
 	var g errgroup.Group
@@ -379,34 +391,41 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 		if err != nil {
 			return err
 		}
-		err = m.Store.TakeMany(ctx, func(take store.TakeFunc) error {
-			g, gctx := errgroup.WithContext(ctx)
-			g.SetLimit(max(m.Concurrency(), 1))
-			for _, e := range page.Entries {
-				g.Go(func() error {
-					if err := m.bring(gctx, from, n, e, take); err != nil {
-						return err
-					}
-					m.count(l.Partition, func(f *fill) {
-						seen.items++
-						seen.bytes += e.StoredBytes
-						f.items, f.bytes = max(f.items, seen.items), max(f.bytes, seen.bytes)
-					})
-					return nil
-				})
-			}
-			return g.Wait()
-		})
-		if err != nil {
-			return err
-		}
-		if err := m.work.Rest(ctx, time.Since(began)); err != nil {
+		if err := m.takePage(ctx, n, page, began, func(object.Hash) (origin, layout.Partition, *fill) { return from, l.Partition, seen }); err != nil {
 			return err
 		}
 		if l.After = page.Next; l.After == nil {
 			return nil
 		}
 	}
+}
+
+// takePage stores the blocks that node n has listed, and then rests. locate returns a block's
+// replicas, its partition, and the progress of the listing in that partition.
+func (m *Mover) takePage(ctx context.Context, n object.NodeID, page blockapi.Page, began time.Time, locate func(object.Hash) (origin, layout.Partition, *fill)) error {
+	err := m.Store.TakeMany(ctx, func(take store.TakeFunc) error {
+		g, gctx := errgroup.WithContext(ctx)
+		g.SetLimit(max(m.Concurrency(), 1))
+		for _, e := range page.Entries {
+			from, p, seen := locate(e.Hash)
+			g.Go(func() error {
+				if err := m.bring(gctx, from, n, e, take); err != nil {
+					return err
+				}
+				m.count(p, func(f *fill) {
+					seen.items++
+					seen.bytes += e.StoredBytes
+					f.items, f.bytes = max(f.items, seen.items), max(f.bytes, seen.bytes)
+				})
+				return nil
+			})
+		}
+		return g.Wait()
+	})
+	if err != nil {
+		return err
+	}
+	return m.work.Rest(ctx, time.Since(began))
 }
 
 // bring takes one block over. One that was collected meanwhile is passed over,

@@ -82,11 +82,12 @@ func (s *Store) closeAbandoned(ctx context.Context, match func(blockapi.Owner, *
 	}
 }
 
-// closeIdleUploads runs until ctx ends.
+// closeIdleUploads runs until ctx ends. Then it closes all uploads, so that they survive a restart.
 func (s *Store) closeIdleUploads(ctx context.Context) error {
 	for patience.Sleep(ctx, uploadIdle) == nil {
 		s.closeAbandoned(ctx, func(_ blockapi.Owner, u *upload) bool { return s.now()-u.lastUsed >= uploadIdle })
 	}
+	s.closeAbandoned(ctx, func(blockapi.Owner, *upload) bool { return true })
 	return nil
 }
 

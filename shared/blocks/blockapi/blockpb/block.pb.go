@@ -111,8 +111,9 @@ type PutRequest struct {
 	// XXH3-64 of the hash, seeded with the XXH3-64 of the payload. A node that finds the same
 	// checksum does not hash the payload again. Only plain blocks have a checksum.
 	Checksum *uint64 `protobuf:"fixed64,6,opt,name=checksum,proto3,oneof" json:"checksum,omitempty"`
-	// A node in the sender's process may answer before the block is durable.
-	Stage         bool `protobuf:"varint,7,opt,name=stage,proto3" json:"stage,omitempty"`
+	// If the sender will commit the block: how many acknowledgements it needs. With two, or one in the
+	// sender's process, the node may answer before the block is durable.
+	Stage         uint32 `protobuf:"varint,7,opt,name=stage,proto3" json:"stage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -189,11 +190,11 @@ func (x *PutRequest) GetChecksum() uint64 {
 	return 0
 }
 
-func (x *PutRequest) GetStage() bool {
+func (x *PutRequest) GetStage() uint32 {
 	if x != nil {
 		return x.Stage
 	}
-	return false
+	return 0
 }
 
 type GetRequest struct {
@@ -713,6 +714,7 @@ type ListRequest struct {
 	Span          *Span                  `protobuf:"bytes,4,opt,name=span,proto3" json:"span,omitempty"`
 	After         []byte                 `protobuf:"bytes,5,opt,name=after,proto3" json:"after,omitempty"`
 	Bytes         int64                  `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	DiskOrder     []byte                 `protobuf:"bytes,7,opt,name=disk_order,json=diskOrder,proto3" json:"disk_order,omitempty"` // a bit for each partition
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -787,6 +789,13 @@ func (x *ListRequest) GetBytes() int64 {
 		return x.Bytes
 	}
 	return 0
+}
+
+func (x *ListRequest) GetDiskOrder() []byte {
+	if x != nil {
+		return x.DiskOrder
+	}
+	return nil
 }
 
 type ListAnswer struct {
@@ -1232,7 +1241,7 @@ const file_block_proto_rawDesc = "" +
 	"\bencoding\x18\x04 \x01(\rR\bencoding\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x1f\n" +
 	"\bchecksum\x18\x06 \x01(\x06H\x00R\bchecksum\x88\x01\x01\x12\x14\n" +
-	"\x05stage\x18\a \x01(\bR\x05stageB\v\n" +
+	"\x05stage\x18\a \x01(\rR\x05stageB\v\n" +
 	"\t_checksum\"6\n" +
 	"\n" +
 	"GetRequest\x12\x12\n" +
@@ -1270,14 +1279,16 @@ const file_block_proto_rawDesc = "" +
 	"\x05Entry\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12!\n" +
 	"\fstored_bytes\x18\x02 \x01(\x03R\vstoredBytes\x12\x16\n" +
-	"\x06owners\x18\x03 \x03(\rR\x06owners\"\xb4\x01\n" +
+	"\x06owners\x18\x03 \x03(\rR\x06owners\"\xd3\x01\n" +
 	"\vListRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1a\n" +
 	"\bcomplete\x18\x03 \x01(\bR\bcomplete\x12)\n" +
 	"\x04span\x18\x04 \x01(\v2\x15.hangar.block.v1.SpanR\x04span\x12\x14\n" +
 	"\x05after\x18\x05 \x01(\fR\x05after\x12\x14\n" +
-	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\"K\n" +
+	"\x05bytes\x18\x06 \x01(\x03R\x05bytes\x12\x1d\n" +
+	"\n" +
+	"disk_order\x18\a \x01(\fR\tdiskOrder\"K\n" +
 	"\n" +
 	"ListAnswer\x12)\n" +
 	"\x04page\x18\x01 \x01(\v2\x15.hangar.block.v1.PageR\x04page\x12\x12\n" +

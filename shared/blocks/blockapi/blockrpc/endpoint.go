@@ -73,7 +73,7 @@ func (e *Endpoint) put(ctx context.Context, m rpc.Message) (rpc.Message, error) 
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	if stager, ok := e.node.(blockapi.Stager); ok && stage && m.Near {
+	if stager, ok := e.node.(blockapi.Stager); ok && stages(stage, m.Near) {
 		return rpc.Message{}, stager.Stage(ctx, epoch, owner, b)
 	}
 	return rpc.Message{}, e.node.Put(ctx, epoch, owner, b)

@@ -45,7 +45,7 @@ func (s peerServer) list(ctx context.Context, m rpc.Message) (rpc.Message, error
 	}
 	page, err := s.peer.List(ctx, blockapi.Listing{
 		Epoch: w.GetEpoch(), Span: span, Complete: w.GetComplete(), Partition: layout.Partition(w.GetPartition()),
-		After: w.GetAfter(), Bytes: w.GetBytes(),
+		After: w.GetAfter(), Bytes: w.GetBytes(), DiskOrder: w.GetDiskOrder(),
 	})
 	if err != nil {
 		return rpc.Message{}, err
@@ -126,6 +126,7 @@ func (r remotePeer) List(ctx context.Context, l blockapi.Listing) (blockapi.Page
 	var w blockpb.ListAnswer
 	err := r.ask(ctx, opList, &blockpb.ListRequest{
 		Epoch: l.Epoch, Span: spanToWire(l.Span), Complete: l.Complete, Partition: uint32(l.Partition), After: l.After, Bytes: l.Bytes,
+		DiskOrder: l.DiskOrder,
 	}, &w)
 	if err != nil {
 		return blockapi.Page{}, err

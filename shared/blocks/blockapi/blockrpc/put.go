@@ -46,11 +46,12 @@ func (c *Client) Buffer(n int) []byte { return c.opts.Buffers.Get(n) }
 // Write implements blockapi.Store. The client takes ownership of buf, so that it can keep sending
 // the block to slow replicas after a quorum has answered and Write has returned.
 func (c *Client) Write(ctx context.Context, owner blockapi.Owner, buf []byte, named func(object.Hash)) error {
-	return c.write(ctx, owner, buf, named, nil)
+	return (&write{client: c, owner: owner}).store(ctx, buf, named)
 }
 
-// write is Write. The block may be staged if it belongs to an upload.
-func (c *Client) write(ctx context.Context, owner blockapi.Owner, buf []byte, named func(object.Hash), u *upload) error {
+// store encodes the block, and sends it until a quorum has acknowledged it.
+func (w *write) store(ctx context.Context, buf []byte, named func(object.Hash)) error {
+	c := w.client
 	err := checkSize(buf)
 	if err == nil {
 		err = ctx.Err()
@@ -68,7 +69,7 @@ func (c *Client) write(ctx context.Context, owner blockapi.Owner, buf []byte, na
 		c.Recycle(buf)
 	}
 	named(b.Hash)
-	w := &write{client: c, what: "store block", owner: owner, block: b, plainSum: plainSum, upload: u}
+	w.what, w.block, w.plainSum = "store block", b, plainSum
 	if err := w.address(); err != nil {
 		w.release()
 		return err
@@ -96,10 +97,11 @@ type write struct {
 	held int64
 
 	// The method address derives these fields from the current ring.
-	place   place
+	place  place
+	quorum *quorum
+	// The first attempt under each ring sets these fields. staged is nil if the nodes sync the block.
 	message rpc.Message
-	quorum  *quorum
-	stage   bool
+	staged  *stagedBlock
 	// crossOnce is true if the last attempt skipped remote nodes, which must be asked to fetch the
 	// block from a replica.
 	crossOnce bool
@@ -135,15 +137,22 @@ func (w *write) address() error {
 	if err != nil {
 		return err
 	}
-	w.stage = w.upload != nil && len(at.sets) == 1 && len(at.sets[0]) == 1
-	m, err := putToWire(at.epoch, w.owner, w.block, w.plainSum, w.stage)
-	if err != nil {
-		return err
-	}
-	w.place, w.message, w.quorum = at, m, newQuorum(at.sets, w.client.opts.WriteOne())
+	w.place, w.message, w.staged, w.quorum = at, rpc.Message{}, nil, newQuorum(at.sets, w.client.opts.WriteOne())
 	w.quorum.standby = at.standby
 	w.quorumCopy.Store(w.quorum.copied())
 	return nil
+}
+
+// encode prepares the request. A block that crosses a slow link is not staged, because the other
+// remote nodes fetch it from the receiver at once.
+func (w *write) encode() (err error) {
+	var stage uint32
+	if w.upload != nil && !w.crossOnce {
+		stage = uint32(w.quorum.need(w.place.sets[0]))
+		w.staged = &stagedBlock{place: w.place, hash: w.block.Hash, need: stage}
+	}
+	w.message, err = putToWire(w.place.epoch, w.owner, w.block, w.plainSum, stage)
+	return err
 }
 
 // start runs the write in a goroutine, and returns once a quorum has acknowledged the block or
@@ -182,7 +191,7 @@ func (w *write) run(ctx context.Context, decided func(error)) {
 	for {
 		asked, err := w.attempt(ctx, decided)
 		q := w.quorum
-		if w.crossOnce && q.reached() {
+		if w.crossOnce && w.staged == nil && q.reached() {
 			w.sendFetchNotices(ctx)
 		}
 		switch {
@@ -191,6 +200,9 @@ func (w *write) run(ctx context.Context, decided func(error)) {
 			// count.
 			if open := q.open(); asked == 0 || c.health.absent(open) || !w.holdForStragglers() || patience.SleepAbout(ctx, retry.Next()) != nil || c.moved(w.place.epoch) {
 				c.reportMissed(open)
+				if w.staged != nil {
+					w.upload.recordMissed(open)
+				}
 				return
 			}
 		case err != nil:
@@ -244,6 +256,11 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 	}
 	nodes := to.nodes
 	w.crossOnce = to.crossOnce
+	if w.message.Head == nil {
+		if err := w.encode(); err != nil {
+			return 0, err
+		}
+	}
 	w.attempts.Add(1)
 	if len(nodes) == 1 && len(q.open()) == 1 {
 		w.recordOutcome(w.send(ctx, nodes[0]))
@@ -295,8 +312,8 @@ func (w *write) send(ctx context.Context, node object.NodeID) outcome {
 	to := c.bulk(opPut, node)
 	to.Silence, to.Moves = c.opts.WriteTimeout, func() { c.health.moved(node) }
 	answer, err := c.caller.Call(ctx, to, w.message)
-	if err == nil && w.stage && answer.Near {
-		w.upload.recordStaged(stagingTarget{node, w.place.epoch}, w.block.Hash)
+	if err == nil && w.staged != nil {
+		w.upload.recordAck(w.staged, node, stages(w.staged.need, answer.Near))
 	}
 	if err != nil && ctx.Err() != nil { // whatever the error, the wait was cancelled
 		err = fault.Wrap(fault.Indeterminate, err, "no answer in time")

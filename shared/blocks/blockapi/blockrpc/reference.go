@@ -136,15 +136,7 @@ type references struct {
 }
 
 func (r *references) take(a rpc.Answer) {
-	var w blockpb.ReferenceAnswer
-	err := a.Err
-	if err == nil {
-		err = unmarshal(a.Head, &w)
-	}
-	var missing []object.Hash
-	if err == nil {
-		missing, err = hashesFromWire(w.GetMissing())
-	}
+	missing, err := missingFromWire(a.Message, a.Err)
 	if err != nil {
 		r.all.fail(a.From, err)
 		return

@@ -2,98 +2,207 @@ package blockrpc
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
-// upload stages the blocks whose only replica runs in this process. All other blocks are durable
-// when Write returns: the writer does not keep staged blocks, so the restart of another process
-// would fail an upload that can otherwise continue.
+// A long upload commits at these intervals, which bound the blocks to copy after a replica fails.
+const commitBlocks, commitInterval = 256, 10 * time.Second
+
+// stages reports whether a node stages a block that needs so many acknowledgements. The writer does
+// not keep staged blocks, so another replica must have them if a node in another process crashes.
+func stages(quorum uint32, inProcess bool) bool { return quorum > 1 || quorum == 1 && inProcess }
+
+// upload implements blockapi.Upload. See docs/adr/0059.
 type upload struct {
 	client *Client
 	owner  blockapi.Owner
 
-	mu     sync.Mutex
-	staged map[stagingTarget][]object.Hash // guarded by mu
+	mu     sync.Mutex // guards the rest, and each stagedBlock until it is committing
+	blocks []*stagedBlock
+	since  time.Time // of blocks[0]
+	missed map[object.NodeID]bool
 }
 
-// stagingTarget is a node, and the epoch of the ring by which it was chosen.
-type stagingTarget struct {
-	node  object.NodeID
-	epoch uint64
+// stagedBlock is a block, and the nodes that have acknowledged it under one ring.
+type stagedBlock struct {
+	place
+	hash               object.Hash
+	need               uint32 // acknowledgements
+	nodes              []object.NodeID
+	staged, committing bool
+	durable            *quorum // counts the nodes that have committed it
 }
 
 // NewUpload implements blockapi.Uploader.
 func (c *Client) NewUpload(owner blockapi.Owner) blockapi.Upload {
-	return &upload{client: c, owner: owner, staged: make(map[stagingTarget][]object.Hash)}
+	return &upload{client: c, owner: owner, missed: make(map[object.NodeID]bool)}
 }
 
 func (u *upload) Write(ctx context.Context, buf []byte, named func(object.Hash)) error {
-	return u.client.write(ctx, u.owner, buf, named, u)
+	w := &write{client: u.client, owner: u.owner, upload: u}
+	if err := w.store(ctx, buf, named); err != nil || w.staged == nil {
+		return err
+	}
+	u.mu.Lock()
+	if len(u.blocks) == 0 {
+		u.since = time.Now()
+	}
+	u.blocks = append(u.blocks, w.staged)
+	due := len(u.blocks) >= commitBlocks || time.Since(u.since) >= commitInterval
+	u.mu.Unlock()
+	if due {
+		return u.Commit(ctx)
+	}
+	return nil
 }
 
-func (u *upload) recordStaged(at stagingTarget, h object.Hash) {
+// recordAck adds a node to the block's commit. If that has begun, the node gets a commit of its own.
+func (u *upload) recordAck(b *stagedBlock, node object.NodeID, staged bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.staged[at] = append(u.staged[at], h)
+	if !b.committing {
+		b.nodes, b.staged = append(b.nodes, node), b.staged || staged
+	} else if staged {
+		u.client.sends.Go(func() { _, _ = u.commitAt(context.Background(), node, []*stagedBlock{b}) }) // it reports a failure as a missed write
+	}
+}
+
+// recordMissed remembers nodes that a write skipped. They cannot fetch the block before its commit,
+// so they are notified again then.
+func (u *upload) recordMissed(nodes []object.NodeID) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, n := range nodes {
+		u.missed[n] = true
+	}
 }
 
 func (u *upload) Commit(ctx context.Context) error {
-	for at, all := range u.staged {
-		for hashes := range slices.Chunk(all, MaxReferences) {
-			if err := u.commitAt(ctx, at, hashes); err != nil {
-				return err
-			}
-		}
+	u.mu.Lock()
+	for _, b := range u.blocks {
+		b.committing, b.durable = true, newQuorum(b.sets, u.client.opts.WriteOne())
 	}
-	return nil
-}
-
-func (u *upload) commitAt(ctx context.Context, at stagingTarget, hashes []object.Hash) error {
-	head, err := marshal(&blockpb.ReferenceRequest{Owner: ownerToWire(u.owner), Hashes: hashesToWire(hashes), Epoch: at.epoch, Commit: true})
-	if err != nil {
-		return err
+	blocks := slices.DeleteFunc(u.blocks, func(b *stagedBlock) bool { return !b.staged })
+	u.blocks = nil
+	u.mu.Unlock()
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(4 * rewriteConcurrency)
+	for _, b := range u.commitAll(ctx, blocks) {
+		g.Go(func() error { return u.rewrite(ctx, b) })
 	}
-	// The sync may wait behind the staged blocks of all other uploads.
-	bounded, cancel := context.WithTimeout(ctx, 3*u.client.opts.WriteTimeout)
-	defer cancel()
-	answer, err := u.client.caller.Call(bounded, target(opReference, 0, []object.NodeID{at.node}), rpc.Message{Head: head})
-	var w blockpb.ReferenceAnswer
-	if err == nil {
-		err = unmarshal(answer.Head, &w)
-	}
-	switch {
-	case fault.Is(err, fault.OldEpoch):
-		return u.rewrite(ctx, at, hashes)
-	case fault.Is(err, fault.Indeterminate):
-		return fault.Wrap(fault.Unavailable, err, "node %s did not answer", at.node)
-	case len(w.GetMissing()) > 0:
-		return fault.New(fault.Unavailable, "node %s restarted or had a disk error during the upload: send it again", at.node)
-	}
+	err := g.Wait()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.client.reportMissed(slices.Collect(maps.Keys(u.missed)))
 	return err
 }
 
-// rewrite copies blocks to their present replicas after the layout changed during the upload.
-func (u *upload) rewrite(ctx context.Context, at stagingTarget, hashes []object.Hash) error {
-	c := u.client
-	for _, h := range hashes {
-		plain, errs := c.getAt(ctx, place{epoch: at.epoch, sets: []layout.ReplicaSet{{at.node}}}, h)
-		if len(errs) > 0 { // the node may have handed the block over
-			var err error
-			if plain, err = c.Get(ctx, h); err != nil {
-				return fault.Wrap(fault.Unavailable, err, "the layout changed during the upload")
-			}
-		}
-		if err := c.Write(ctx, u.owner, plain, func(object.Hash) {}); err != nil {
-			return err
+// commitAll commits blocks on their nodes in parallel, and returns the blocks without a quorum. After
+// AttemptTimeout, it no longer waits for a node whose blocks can be copied from other nodes.
+func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*stagedBlock {
+	type destination struct {
+		node  object.NodeID
+		epoch uint64
+	}
+	type answer struct {
+		destination
+		missing []object.Hash
+		err     error
+	}
+	requests := make(map[destination][]*stagedBlock)
+	for _, b := range blocks {
+		for _, n := range b.nodes {
+			requests[destination{n, b.epoch}] = append(requests[destination{n, b.epoch}], b)
 		}
 	}
-	return nil
+	answers := make(chan answer, len(requests))
+	for to, some := range requests {
+		u.client.sends.Go(func() {
+			missing, err := u.commitAt(context.WithoutCancel(ctx), to.node, some)
+			answers <- answer{to, missing, err}
+		})
+	}
+	slow, timeout := time.After(u.client.opts.AttemptTimeout), time.After(u.timeout())
+	mustWait := func(b *stagedBlock) bool { return slow != nil || len(b.durable.acked) == 0 }
+	for open := len(requests); open > 0 && slices.ContainsFunc(blocks, mustWait); {
+		select {
+		case a := <-answers:
+			open--
+			for _, b := range requests[a.destination] {
+				if !slices.Contains(a.missing, b.hash) {
+					b.durable.note(outcome{a.node, a.err})
+				}
+			}
+			blocks = slices.DeleteFunc(blocks, func(b *stagedBlock) bool { return b.durable.reached() })
+		case <-slow:
+			slow = nil
+		case <-timeout:
+			return blocks
+		case <-ctx.Done():
+			return blocks
+		}
+	}
+	return blocks
+}
+
+// timeout bounds a commit, whose sync may wait behind the staged blocks of all other uploads.
+func (u *upload) timeout() time.Duration { return 3 * u.client.opts.WriteTimeout }
+
+// commitAt commits blocks of one epoch on a node, and returns the blocks that the node has lost.
+// Release 1.0 has synced each block, and gives the same answer by treating this as a Reference.
+func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*stagedBlock) ([]object.Hash, error) {
+	c := u.client
+	ctx, cancel := context.WithTimeout(ctx, u.timeout())
+	defer cancel()
+	defer context.AfterFunc(c.open, func() { time.AfterFunc(silence, cancel) })() // Close waits only briefly
+	request := &blockpb.ReferenceRequest{Owner: ownerToWire(u.owner), Epoch: blocks[0].epoch, Commit: true}
+	for _, b := range blocks {
+		request.Hashes = append(request.Hashes, b.hash[:]...)
+	}
+	head, err := marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	call := func() (rpc.Message, error) {
+		return c.caller.Call(ctx, c.bulk(opReference, node), rpc.Message{Head: head})
+	}
+	answer, err := call()
+	retry := patience.NewBackoff(minRetry, maxRetry)
+	for (fault.Is(err, fault.Indeterminate) || fault.Is(err, fault.Overloaded)) && patience.SleepAbout(ctx, retry.Next()) == nil {
+		answer, err = call()
+	}
+	missing, err := missingFromWire(answer, err)
+	if err != nil || len(missing) > 0 {
+		c.reportMissed([]object.NodeID{node})
+	}
+	return missing, err
+}
+
+// rewrite reads a block back and stores it durably, after a replica failed or the layout changed.
+func (u *upload) rewrite(ctx context.Context, b *stagedBlock) error {
+	c, holders := u.client, b.durable.acked
+	if len(holders) == 0 {
+		holders = b.nodes // a node that refuses an old epoch has still stored the block
+	}
+	plain, errs := c.getAt(ctx, place{epoch: b.epoch, sets: []layout.ReplicaSet{holders}}, b.hash)
+	if len(errs) > 0 { // the nodes may have handed the block over
+		var err error
+		if plain, err = c.Get(ctx, b.hash); err != nil {
+			return b.durable.err("replicas failed during the upload, so it must be sent again")
+		}
+	}
+	return c.Write(ctx, u.owner, plain, func(object.Hash) {})
 }

@@ -68,7 +68,7 @@ func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 
 // putToWire encodes a put. plainSum is the checksum of the content that was hashed. A compressed
 // block goes without: each node makes sure that the block decodes to its hash.
-func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64, stage bool) (rpc.Message, error) {
+func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64, stage uint32) (rpc.Message, error) {
 	w := &blockpb.PutRequest{Owner: ownerToWire(o), Hash: b.Hash[:], PlainBytes: b.PlainBytes, Encoding: uint32(b.Encoding), Epoch: epoch, Stage: stage}
 	if b.Encoding == blockapi.Plain {
 		w.Checksum = putSum(b.Hash, plainSum)
@@ -77,13 +77,13 @@ func putToWire(epoch uint64, o blockapi.Owner, b blockapi.Block, plainSum uint64
 	return rpc.Message{Head: head, Payload: b.Data}, err
 }
 
-func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Block, stage bool, err error) {
+func putFromWire(m rpc.Message) (epoch uint64, o blockapi.Owner, b blockapi.Block, stage uint32, err error) {
 	var w blockpb.PutRequest
 	if err := unmarshal(m.Head, &w); err != nil {
-		return 0, o, b, false, err
+		return 0, o, b, 0, err
 	}
 	if o, err = ownerFromWire(w.GetOwner()); err != nil {
-		return 0, o, b, false, err
+		return 0, o, b, 0, err
 	}
 	b, err = blockFromWire(w.GetHash(), w.GetPlainBytes(), w.GetEncoding(), m.Payload)
 	if b.Hashed = m.Near; !m.Near && w.Checksum != nil && b.Encoding == blockapi.Plain && b.PlainBytes == int64(len(b.Data)) {
@@ -125,6 +125,18 @@ func hashesFromWire(w []byte) ([]object.Hash, error) {
 		copy(hashes[i][:], w[i*hashBytes:])
 	}
 	return hashes, nil
+}
+
+// missingFromWire decodes the outcome of a ReferenceRequest.
+func missingFromWire(m rpc.Message, err error) ([]object.Hash, error) {
+	var w blockpb.ReferenceAnswer
+	if err == nil {
+		err = unmarshal(m.Head, &w)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return hashesFromWire(w.GetMissing())
 }
 
 // maxReading bounds the versions in one message.

@@ -19,7 +19,7 @@ import (
 func TestWireRoundTrips(t *testing.T) {
 	o, b := blocktest.Owner(), blocktest.BlockOf(blocktest.Random(10))
 	b.Encoding = blockapi.Zstd
-	m, err := putToWire(7, o, b, 0, false)
+	m, err := putToWire(7, o, b, 0, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestWhichPutsAreHashed(t *testing.T) {
 		"another encoding":      {change: func(w *blockpb.PutRequest, _ []byte) { w.Encoding = uint32(blockapi.Zstd) }},
 	} {
 		sent := blocktest.BlockOf(blocktest.Random(1000))
-		m, err := putToWire(1, blocktest.Owner(), sent, xxh3.Hash(sent.Data), false)
+		m, err := putToWire(1, blocktest.Owner(), sent, xxh3.Hash(sent.Data), 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +144,7 @@ func TestWhichPutsAreHashed(t *testing.T) {
 // FuzzHeads feeds arbitrary bytes to every decoder: nothing panics, and what is
 // refused is refused as Invalid.
 func FuzzHeads(f *testing.F) {
-	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")), 0, false)
+	m, err := putToWire(1, blocktest.Owner(), blocktest.BlockOf([]byte("x")), 0, 0)
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -1,0 +1,90 @@
+package resync
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+const (
+	// seekBytes is about what a hard disk reads in the time of one seek.
+	seekBytes = 2 << 20
+	// bulkSources is the number of nodes that are scanned at once.
+	bulkSources = 4
+)
+
+// bulkCopy copies the blocks of many partitions in the order of their source's disk, once per epoch.
+// Filling one partition after the other costs the source a seek per block, and scatters each object.
+// This is only a head start: fill still decides whether a partition is complete.
+func (m *Mover) bulkCopy(ctx context.Context, ring *layout.Ring, partitions []layout.Partition) {
+	bySource := make(map[object.NodeID]blockapi.Partitions)
+	for _, p := range partitions {
+		nodes, first := m.keepers(ring, p), false
+		if len(nodes) > 0 && ring.Bits >= blockapi.LeastSetBits {
+			m.mu.Lock()
+			first, m.copied[p] = !m.copied[p], true
+			m.mu.Unlock()
+		}
+		if !first {
+			continue
+		}
+		// Always the same choice, so that few disks are scanned.
+		n := slices.MinFunc(nodes, func(a, b object.NodeID) int { return slices.Compare(a[:], b[:]) })
+		if bySource[n] == nil {
+			bySource[n] = blockapi.NoPartitions(ring.Bits)
+		}
+		bySource[n].Add(p)
+	}
+	var g errgroup.Group
+	g.SetLimit(bulkSources)
+	for n, wanted := range bySource {
+		g.Go(func() error { return m.bulkCopyFrom(ctx, ring, n, wanted) })
+	}
+	if err := g.Wait(); err != nil && ctx.Err() == nil {
+		m.Log.InfoContext(ctx, "cannot copy blocks in disk order: continuing by partition", "error", err)
+	}
+}
+
+// keepers returns the sources of a partition without its witness.
+func (m *Mover) keepers(ring *layout.Ring, p layout.Partition) []object.NodeID {
+	nodes, _ := sources(ring, p, m.Self, false, m.dead())
+	return slices.DeleteFunc(nodes, func(n object.NodeID) bool { return n == ring.WitnessOf(p) })
+}
+
+func (m *Mover) bulkCopyFrom(ctx context.Context, ring *layout.Ring, n object.NodeID, wanted blockapi.Partitions) error {
+	peer := m.Network.At(n)
+	var mine, theirs, all blockapi.Digest
+	var g errgroup.Group
+	g.Go(func() (err error) { mine, err = m.Store.Sum(ctx, wanted); return err })
+	g.Go(func() (err error) { theirs, err = peer.Sum(ctx, wanted); return err })
+	g.Go(func() (err error) { all, err = peer.Sum(ctx, slices.Repeat([]byte{0xff}, len(wanted))); return err })
+	if err := g.Wait(); err != nil || (theirs.Blocks-mine.Blocks)*seekBytes+theirs.Bytes-mine.Bytes <= all.Bytes {
+		return err // seeking to the missing blocks is faster than reading the whole disk
+	}
+	m.mu.Lock()
+	m.expected.Add(theirs)
+	m.mu.Unlock()
+	seen := make([]fill, ring.Partitions())
+	locate := func(h object.Hash) (origin, layout.Partition, *fill) {
+		p := layout.OfHash(h, ring.Bits)
+		return origin{ring.Epoch, m.keepers(ring, p)}, p, &seen[p]
+	}
+	for l := (blockapi.Listing{Epoch: ring.Epoch, Bytes: fillBytes, DiskOrder: wanted}); ; {
+		page, err := peer.List(ctx, l) // the source reads while the previous page is written
+		if err = errors.Join(err, g.Wait()); err != nil {
+			return err
+		}
+		g.Go(func() error { return m.takePage(ctx, n, page, time.Now(), locate) })
+		if now := m.Ring(); page.Next == nil || now == nil || now.Epoch != ring.Epoch {
+			return g.Wait()
+		}
+		l.After = page.Next
+	}
+}
