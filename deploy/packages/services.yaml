@@ -29,6 +29,7 @@ contents:
   - {src: deploy/packages/openrc/hangar-service, dst: /etc/init.d/hangar-blocks, packager: apk, file_info: {mode: 0755}}
   - {src: deploy/packages/openrc/hangar-service, dst: /etc/init.d/hangar-admin, packager: apk, file_info: {mode: 0755}}
   - {src: deploy/packages/openrc/hangar-service, dst: /etc/init.d/hangar-nats, packager: apk, file_info: {mode: 0755}}
+  - {src: deploy/packages/openrc/hangar-renew, dst: /etc/periodic/daily/hangar-renew, packager: apk, file_info: {mode: 0755}}
   - {dst: /etc/hangar, type: dir, file_info: {mode: 0750}}
   - {src: deploy/packages/cluster.env, dst: /etc/hangar/cluster.env, type: config|noreplace, file_info: {mode: 0640}}
   - {src: LICENSE, dst: /usr/share/doc/hangar-services/copyright}

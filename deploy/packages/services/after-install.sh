@@ -4,7 +4,7 @@ set -e
 chgrp hangar /etc/hangar
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	for service in blocks meta admin gateway; do
+	for service in blocks meta admin gateway renew; do
 		systemctl try-restart "hangar-$service" || echo "hangar-$service did not start again. The reason: journalctl -u hangar-$service" >&2
 	done
 elif command -v rc-service >/dev/null; then
