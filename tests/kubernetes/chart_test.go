@@ -42,6 +42,8 @@ var installations = map[string]string{
 	"everything": `
 failureDomain: zone
 copies: 5
+region: eu-1
+maxFeatureLevel: 17
 tls: true
 image: {registry: registry.example.org/hangar/, pullSecrets: [pull]}
 hosts: {s3: [s3.example.org, "*.s3.example.org"], k2v: [k2v.example.org], sites: ["*.web.example.org"], console: [hangar.example.org]}
@@ -49,12 +51,13 @@ ingress: {enabled: true, className: nginx}
 httpRoute: {parentRefs: [{name: public, namespace: infra}]}
 networkPolicy: {admin: [{namespaceSelector: {matchLabels: {name: infra}}}], metrics: [{namespaceSelector: {matchLabels: {name: monitoring}}}]}
 podMonitor: {enabled: true, labels: {release: prometheus}}
-gateway: {autoscaling: {enabled: true}, env: {HANGAR_S3_MAX_REQUESTS: 1024}, service: {type: LoadBalancer, annotations: {a: b}}}
+gateway: {autoscaling: {enabled: true}, env: {HANGAR_S3_MAX_REQUESTS: 1024}, service: {type: LoadBalancer, externalTrafficPolicy: Local, annotations: {a: b}}}
 meta: {replicas: 5, nodeSelector: {disk: ssd}, tolerations: [{key: storage, operator: Exists}], priorityClassName: high, storage: {className: fast}}
 blocks: {replicas: 6}
 nats: {replicas: 5}`,
 	"single, everything": `
 mode: single
+maxFeatureLevel: 17
 tls: true
 hosts: {s3: [s3.example.org], console: [hangar.example.org]}
 ingress: {enabled: true}
@@ -117,7 +120,7 @@ func objects(t *testing.T, values string) []runtime.Object {
 	return all
 }
 
-// pods returns the pod template of each Deployment, StatefulSet and Job, by the object's name.
+// pods returns the pod template of each Deployment, StatefulSet, Job and CronJob, by name.
 func pods(all []runtime.Object) map[string]corev1.PodTemplateSpec {
 	found := map[string]corev1.PodTemplateSpec{}
 	for _, o := range all {
@@ -126,6 +129,8 @@ func pods(all []runtime.Object) map[string]corev1.PodTemplateSpec {
 			found[o.Name] = o.Spec.Template
 		case *appsv1.StatefulSet:
 			found[o.Name] = o.Spec.Template
+		case *batchv1.CronJob:
+			found[o.Name] = o.Spec.JobTemplate.Spec.Template
 		case *batchv1.Job:
 			found[o.Name] = o.Spec.Template
 		}

@@ -21,6 +21,10 @@ sharedHosts: false
 copies: 3 # at the first start; 1 to 7
 region: hangar # at the first start
 
+# Holds the feature level during an upgrade, so that helm rollback works: 17 for release 1.0.
+# 0 lets it rise, which cannot be undone.
+maxFeatureLevel: 0
+
 # Names under which clients outside the cluster reach it, by Ingress or HTTPRoute below.
 hosts:
   s3: [] # s3.example.org, and "*.s3.example.org" for buckets as subdomains
@@ -67,7 +71,7 @@ podMonitor: # for the Prometheus Operator
   interval: 15s
   labels: {}
 
-# The pods of the Jobs that create secrets, the layout, and buckets and keys.
+# The pods of the Jobs that create secrets, the layout, buckets and keys, and that renew certificates.
 jobs:
   nodeSelector: {}
   tolerations: []
@@ -86,6 +90,7 @@ gateway:
   # How long a gateway goes on serving after its pod was told to end, until everybody
   # has heard that it is going.
   drain: 10s
+  # With LoadBalancer or NodePort, add externalTrafficPolicy: Local to preserve client addresses.
   service: {type: ClusterIP, annotations: {}}
   env: {}
   resources: {requests: {cpu: 250m, memory: 512Mi}, limits: {memory: 1Gi}}

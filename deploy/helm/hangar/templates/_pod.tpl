@@ -88,12 +88,12 @@ HANGAR_NATS_INBOX: _INBOX_{{ .service }}
       {{- end }}
 {{- end -}}
 
-{{/* Ready is who answers /health with 200. There is no liveness probe on purpose: a
-process that cannot go on ends by itself, and one that waits for others must not be
-killed for it. */}}
+{{/* The strict check keeps a pod on a replaced volume out of the disruption budget until it holds
+data. There is no liveness probe: a process exits on a fatal error, and must not be killed while it
+waits for other processes. */}}
 {{- define "hangar.probes" -}}
 readinessProbe:
-  httpGet: {path: /health, port: ops}
+  httpGet: {path: "/health?strict", port: ops}
   periodSeconds: 5
   timeoutSeconds: 6
   failureThreshold: 2

@@ -14,6 +14,9 @@ HANGAR_TLS_KEY: /etc/hangar/tls.key
 
 {{/* What whoever serves the Admin API and the console is told. */}}
 {{- define "hangar.admin.env" -}}
+{{- with get .Values "maxFeatureLevel" | int }}
+HANGAR_MAX_FEATURE_LEVEL: {{ . }}
+{{- end }}
 {{- with include "hangar.plain" .Values.hosts.s3 }}
 HANGAR_CONSOLE_S3_URL: https://{{ . }}
 {{- end }}

@@ -69,6 +69,9 @@ spec:
             {{- $hosts = concat $hosts (list . (printf "%s.%s" . $.Release.Namespace) (printf "%s.%s.svc" . $.Release.Namespace)) }}
             {{- end }}
             - --host={{ $hosts | uniq | join "," }}
+            {{- if ne .Values.region "hangar" }}
+            - --region={{ .Values.region }}
+            {{- end }}
             - --s3={{ include "hangar.scheme" . }}://{{ include "hangar.host" (dict "root" .) }}:3900
             - --k2v={{ include "hangar.scheme" . }}://{{ include "hangar.host" (dict "root" .) }}:3904
             - --admin={{ include "hangar.scheme" . }}://{{ include "hangar.host" (dict "root" . "suffix" "admin") }}:3903

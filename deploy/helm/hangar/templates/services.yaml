@@ -12,6 +12,9 @@ metadata:
   {{- end }}
 spec:
   type: {{ $public.type }}
+  {{- with get $public "externalTrafficPolicy" }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   selector: {{- include "hangar.selector" $s3 | nindent 4 }}
   ports:
     - {name: s3, port: 3900, targetPort: s3, appProtocol: {{ include "hangar.scheme" . }}}

@@ -1,0 +1,115 @@
+package upgrade
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/tests/features"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// joinedMachine is a `hangar server` whose binary changes between starts.
+type joinedMachine struct {
+	t                       *testing.T
+	dir, s3, admin, cluster string
+	process                 *harness.Process
+}
+
+func newJoinedMachine(t *testing.T) *joinedMachine {
+	return &joinedMachine{t: t, dir: t.TempDir(), s3: harness.FreeAddr(t), admin: harness.FreeAddr(t), cluster: harness.FreeAddr(t)}
+}
+
+func (m *joinedMachine) launch(binary string, env []string, args ...string) {
+	if m.process != nil {
+		m.process.Stop()
+	}
+	m.process = harness.Run(m.t, append(env,
+		"HANGAR_S3_ADDR="+m.s3, "HANGAR_ADMIN_ADDR="+m.admin, "HANGAR_CLUSTER_ADDR="+m.cluster, "HANGAR_ADMIN_TOKEN="+harness.AdminToken,
+		"HANGAR_K2V_ADDR="+harness.FreeAddr(m.t), "HANGAR_WEB_ADDR="+harness.FreeAddr(m.t),
+	), binary, append(args, "--data", m.dir)...)
+}
+
+func (m *joinedMachine) restart(binary string, env ...string) {
+	m.t.Helper()
+	m.launch(binary, env, "server")
+	m.awaitReady()
+}
+
+func (m *joinedMachine) awaitReady() {
+	m.t.Helper()
+	m.await(func() error {
+		if out := m.process.Output(); !strings.Contains(out, "Ctrl-C") {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
+func (m *joinedMachine) awaitLevel(level, limit feature.Level) {
+	m.t.Helper()
+	m.await(func() error {
+		var s adminv2.ClusterStatus
+		err := harness.AdminCall("http://"+m.admin, http.MethodGet, "/v2/GetClusterStatus", nil, &s)
+		if err == nil && (s.FeatureLevel != level || s.MaxFeatureLevel != limit || len(s.Outdated) > 0) {
+			return fmt.Errorf("level %d with limit %d, want %d and %d; outdated: %v", s.FeatureLevel, s.MaxFeatureLevel, level, limit, s.Outdated)
+		}
+		return err
+	})
+}
+
+func (m *joinedMachine) await(condition func() error) {
+	m.t.Helper()
+	if err := drills.Poll(2*time.Minute, condition); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// TestHeldLevelAllowsRollback returns a single server and a joined machine to release 1.0. Once the
+// feature level has risen, that release exits with a message.
+func TestHeldLevelAllowsRollback(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	const hold = "HANGAR_MAX_FEATURE_LEVEL=17"
+	ctx, old, current := harness.Context(t), filepath.Join(released(t, "78a1c6f"), "hangar"), harness.Bin(t, "hangar")
+	a, b := newJoinedMachine(t), newJoinedMachine(t)
+	a.restart(old, "HANGAR_DEFAULT_ACCESS_KEY="+harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY="+harness.SecretKey, "HANGAR_DEFAULT_BUCKET="+harness.Bucket)
+	a.restart(current, hold)
+	client, objects := harness.SDK("http://"+a.s3), map[string]string{"inline": "small", "body": strings.Repeat("body", 2000), "blocks": strings.Repeat("large", 1<<20)}
+	for key, content := range objects {
+		if _, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &key, Body: strings.NewReader(content)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.awaitLevel(feature.MinIO, feature.MinIO)
+	a.process.Kill() // the old release must also replay the new one's journal
+	a.restart(old)
+	for key, content := range objects {
+		if err := features.CheckObject(ctx, client, harness.Bucket, key, []byte(content)); err != nil {
+			t.Error(err)
+		}
+	}
+
+	a.restart(current, hold)
+	b.launch(current, nil, strings.Fields(harness.Command(t, nil, current, "invite", "--data", a.dir))[1:]...)
+	b.awaitReady()
+	b.awaitLevel(feature.MinIO, feature.MinIO) // by the other machine's setting
+	b.restart(old)
+	b.restart(current)
+
+	a.restart(current)
+	b.awaitLevel(feature.Newest, 0)
+	b.launch(old, nil, "server")
+	if exit, err := b.process.Wait(time.Minute); exit != 1 || !strings.Contains(b.process.Output(), "newer version") {
+		t.Errorf("release 1.0 does not refuse to start: exit code %d, %v", exit, err)
+	}
+}
