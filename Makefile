@@ -98,7 +98,7 @@ UNIT   := $(UNITS),-p=4,-parallel=4
 DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
 # The consistency tests run alone: their clusters under load would starve any test beside them.
 SYSTEM := tests:./consistency/...,-parallel=4 \
-	tests:./e2e/...,./geo,./drills/...,./install,./upgrade,./copies,./stores,./harness/...,-p=2,-parallel=4
+	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./stores,./harness/...,-p=2,-parallel=4
 
 runner:
 	@$(GO) build -o $(RUNNER) ./tests/runner
@@ -226,12 +226,9 @@ trace-test: runner build $(JAEGER) $(COLLECTOR) ## one request is one trace, as 
 	$(SAY) "Traces in Jaeger"
 	@JAEGER_BIN=$(JAEGER) COLLECTOR_BIN=$(COLLECTOR) $(TEST) tests:./e2e $(FRESH) -run='TestJaeger|TestCollector'
 
-kubernetes-test: clients ## the Helm chart's pods as containers of Docker: they form a cluster, also while they are replaced
-	$(SAY) "Images for the pods"
-	@GO=$(GO) VERSION=test OUT=$(BIN)/test-images deploy/images/build.sh $(DOCKER_ARCH)
-	@for archive in $(BIN)/test-images/*.tar; do docker load -q -i $$archive; done
-	$(SAY) "Pods"
-	@cd tests/kubernetes && HANGAR_IMAGES_TAG=test GOWORK=off $(GO) test -vet=off -tags compose -timeout 20m -count=1 -v -run TestPods .
+kubernetes-test: ## the Helm chart on the cluster in KUBECONFIG; its nodes get the images by PUSH=REGISTRY or IMPORT='kind load image-archive'
+	$(SAY) "Kubernetes"
+	@GO=$(GO) PUSH='$(PUSH)' IMPORT='$(IMPORT)' PREVIOUS=$(lastword $(RELEASES)) tests/helm/run.sh '-run=$(or $(RUN),TestSingle|TestCluster|TestRollback)'
 
 EMULATED ?= windows arm64 armv7
 emulator-test: build ## the Windows build under Wine, and the ARM builds under qemu-user: upload, kill, restart, back up, restore; EMULATED=windows for one only

@@ -1,0 +1,239 @@
+package helm
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/tests/features"
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// timeout ends the wait for a step that hangs.
+const timeout = 10 * time.Minute
+
+// release is a namespace with a client pod and a Helm release named hangar.
+type release struct {
+	t         *testing.T
+	namespace string
+	chart     string
+	prefix    string // of all values, if the chart is a parent chart
+}
+
+// built returns the path of a file that run.sh has built.
+func built(t *testing.T, name string) string {
+	return filepath.Join(harness.Root(t), "bin", "helm-test", name)
+}
+
+// newRelease creates the namespace and the client pod.
+func newRelease(t *testing.T, chart string) release {
+	t.Helper()
+	tag := os.Getenv("HANGAR_IMAGES_TAG")
+	if tag == "" {
+		t.Skip("needs a cluster and images: see make kubernetes-test")
+	}
+	r := release{t: t, namespace: "hangar-test-" + strings.ToLower(rand.Text()[:6]), chart: chart}
+	r.kubectl("create", "namespace", r.namespace)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(r.try(nil, "kubectl", "get", "pods", "-o", "wide"))
+			t.Log(r.try(nil, "kubectl", "logs", "-l", "app.kubernetes.io/name=hangar", "--prefix", "--tail=30", "--ignore-errors"))
+		}
+		r.kubectl("delete", "namespace", r.namespace)
+	})
+	r.kubectl("label", "namespace", r.namespace, "pod-security.kubernetes.io/enforce=restricted")
+	r.wait("create", "serviceaccount/default")
+	image := path.Join(os.Getenv("HANGAR_IMAGES_REGISTRY"), "hangar-minio:"+tag)
+	r.run(bytes.Replace(readFile(t, "testdata/client.yaml"), []byte("IMAGE"), []byte(image), 1), "kubectl", "create", "-f", "-")
+	r.wait("condition=Ready", "pod/client")
+	// Package harness looks for bin/hangar beside go.work.
+	r.shell(readFile(t, built(t, "client.test")), "cat >client.test && chmod +x client.test && touch go.work && mkdir bin && ln -s /hangar bin/")
+	return r
+}
+
+// installAsDependency installs testdata/parent, with the settings of the feature suite in Secrets.
+func installAsDependency(t *testing.T, values ...string) release {
+	t.Helper()
+	r := newRelease(t, t.TempDir())
+	r.prefix = "hangar."
+	must(t, os.CopyFS(r.chart, os.DirFS("testdata/parent")))
+	must(t, os.Mkdir(filepath.Join(r.chart, "charts"), 0o700))
+	must(t, os.WriteFile(filepath.Join(r.chart, "charts", "hangar.tgz"), readFile(t, built(t, "chart.tgz")), 0o600))
+
+	receiver := net.JoinHostPort(r.get("pod/client", ".status.podIP"), receiverPort)
+	key := r.shell(nil, "/hangar seal key new root.key >&2 && cat root.key")
+	r.kubectl("create", "secret", "generic", "settings", "--from-literal=root-key="+key, "--from-literal=targets="+features.EventTargets(receiver))
+	tracing := []string{"create", "secret", "generic", "tracing"}
+	for name, value := range features.TraceSettings(receiver) {
+		tracing = append(tracing, "--from-literal="+name+"="+value)
+	}
+	r.kubectl(tracing...)
+	r.install(values...)
+	return r
+}
+
+// install installs the chart, and gives the client pod its credentials.
+func (r release) install(values ...string) {
+	r.t.Helper()
+	r.upgrade(append(values, "image.registry="+os.Getenv("HANGAR_IMAGES_REGISTRY"))...)
+	secret := r.secret("hangar-credentials")
+	for _, name := range []string{"credentials.json", "ca.crt"} {
+		r.shell(secret[name], "cat >"+name)
+	}
+}
+
+// upgrade sets values, and waits until all pods are up to date and ready.
+func (r release) upgrade(values ...string) {
+	r.t.Helper()
+	args := []string{"upgrade", "--install", "--reset-then-reuse-values", "hangar", r.chart}
+	for _, v := range values {
+		args = append(args, "--set", r.prefix+v)
+	}
+	r.helm(args...)
+}
+
+func (r release) helm(args ...string) {
+	r.t.Helper()
+	r.run(nil, "helm", append(args, "--wait", "--wait-for-jobs", "--timeout", timeout.String())...)
+	r.kubectl("rollout", "status", "statefulset,deployment", "--timeout", timeout.String())
+	r.await("the old pods have stopped", func() bool { return r.get("pods", ".items[*].metadata.deletionTimestamp") == "" })
+}
+
+// step runs a subtest.
+func (r release) step(name string, test func(release)) {
+	r.t.Run(name, func(t *testing.T) { r.t = t; test(r) })
+}
+
+// stepUnderLoad runs a subtest during which no request of TestInPodLoad may fail.
+func (r release) stepUnderLoad(name string, test func(release)) {
+	r.step(name, func(r release) {
+		cmd := exec.Command("kubectl", "-n", r.namespace, "exec", "-i", "client", "--", "./client.test", "-test.v", "-test.run=TestInPodLoad")
+		stdin, err := cmd.StdinPipe()
+		must(r.t, err)
+		load := harness.RunWith(r.t, "the load", cmd, (*exec.Cmd).Start)
+		r.await("the load starts", func() bool { return strings.Contains(load.Output(), loadStarted) })
+		test(r)
+		must(r.t, stdin.Close())
+		if exit, err := load.Wait(timeout); exit != 0 || err != nil {
+			r.t.Fatalf("the load ended with code %d, %v", exit, err)
+		}
+		r.t.Log(load.Output())
+	})
+}
+
+// try runs kubectl or helm in the namespace, and returns its standard output.
+func (r release) try(stdin []byte, command string, args ...string) (string, error) {
+	cmd := exec.Command(command, append([]string{"-n", r.namespace}, args...)...)
+	var stderr bytes.Buffer
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(stdin), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%v: %w\n%s%s", cmd, err, out, &stderr)
+	}
+	return string(out), err
+}
+
+func (r release) run(stdin []byte, command string, args ...string) string {
+	r.t.Helper()
+	out, err := r.try(stdin, command, args...)
+	must(r.t, err)
+	return out
+}
+
+func (r release) kubectl(args ...string) string {
+	r.t.Helper()
+	return r.run(nil, "kubectl", args...)
+}
+
+func (r release) get(object, jsonPath string) string {
+	r.t.Helper()
+	return r.kubectl("get", object, "-o", "jsonpath={"+jsonPath+"}")
+}
+
+func (r release) wait(condition, object string) {
+	r.t.Helper()
+	r.kubectl("wait", "--for", condition, object, "--timeout", timeout.String())
+}
+
+// await polls for a condition that kubectl wait cannot express.
+func (r release) await(condition string, holds func() bool) {
+	r.t.Helper()
+	for deadline := time.Now().Add(timeout); !holds(); time.Sleep(time.Second) {
+		if time.Now().After(deadline) {
+			r.t.Fatalf("timeout before %s", condition)
+		}
+	}
+}
+
+func (r release) secret(name string) (data map[string][]byte) {
+	r.t.Helper()
+	must(r.t, json.Unmarshal([]byte(r.get("secret/"+name, ".data")), &data))
+	return data
+}
+
+// shell runs a script in the client pod.
+func (r release) shell(stdin []byte, script string) string {
+	r.t.Helper()
+	return r.run(stdin, "kubectl", "exec", "-i", "client", "--", "sh", "-c", script)
+}
+
+func (r release) hangar(args string) string {
+	r.t.Helper()
+	return r.shell(nil, "/hangar --data /tmp "+args)
+}
+
+func (r release) status() (s adminv2.ClusterStatus) {
+	r.t.Helper()
+	must(r.t, json.Unmarshal([]byte(r.hangar("status --json")), &s))
+	return s
+}
+
+// node waits until a pod runs a node with the given duty, and returns that node.
+func (r release) node(pod string, duty adminv2.Duty) (n adminv2.NodeStatus) {
+	r.t.Helper()
+	r.await(fmt.Sprintf("%s has the duty %s", pod, duty), func() bool {
+		for _, n = range r.status().Nodes {
+			if n.IsUp && *n.Hostname == pod && n.Duty == duty {
+				return true
+			}
+		}
+		return false
+	})
+	return n
+}
+
+// evict asks for the eviction of a pod as kubectl drain does, and reports whether the disruption
+// budget has allowed it.
+func (r release) evict(pod string) bool {
+	r.t.Helper()
+	eviction := fmt.Appendf(nil, `{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}`, pod)
+	_, err := r.try(eviction, "kubectl", "create", "--raw", "/api/v1/namespaces/"+r.namespace+"/pods/"+pod+"/eviction", "-f", "-")
+	if err != nil && !strings.Contains(err.Error(), "disruption budget") {
+		r.t.Fatal(err)
+	}
+	return err == nil
+}
+
+func readFile(t *testing.T, name string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(name)
+	must(t, err)
+	return content
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
