@@ -103,6 +103,10 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	if err != nil {
 		return all, nil // the index cannot be read: requests say so
 	}
+	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
+		all.PendingBlocks, all.Unfilled = s.store.Wanted()+r.mover.Witnessed.Load(), r.mover.Unfilled()
+		all.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
+	}
 	disks := make(map[string]*nodeapi.Disk)
 	for _, d := range list {
 		dirs = append(dirs, nodeapi.Directory{

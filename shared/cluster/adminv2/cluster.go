@@ -16,11 +16,12 @@ type ClusterHealth struct {
 	PartitionsQuorum int    `json:"partitionsQuorum"`
 	PartitionsAllOK  int    `json:"partitionsAllOk"`
 	// The following fields extend Garage's API.
-	Changing bool      `json:"layoutChanging"`
-	Readable bool      `json:"readable" jsonschema:"whether everything can be read, also if writes are refused"`
-	Reasons  []string  `json:"reasons"`
-	Warnings []string  `json:"warnings"`
-	Problems []Problem `json:"problems" jsonschema:"the current problems, most severe first"`
+	Changing bool          `json:"layoutChanging"`
+	Readable bool          `json:"readable" jsonschema:"whether everything can be read, also if writes are refused"`
+	Reasons  []string      `json:"reasons"`
+	Warnings []string      `json:"warnings"`
+	Problems []Problem     `json:"problems" jsonschema:"the current problems, most severe first"`
+	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
 }
 
 // ClusterStatus is the answer of GetClusterStatus.
@@ -39,8 +40,9 @@ type ClusterStatus struct {
 	SealKeys []string `json:"sealKeys" jsonschema:"the keys that gateways have encrypted objects with, by their names: without them those cannot be read"`
 	// ZoneLimits extends Garage's API.
 	ZoneLimits []ZoneLimit `json:"zoneLimits" jsonschema:"what background work may send to and from zones; others are not limited"`
-	// Overview extends Garage's API.
-	Overview *Overview `json:"overview,omitempty" jsonschema:"only where hangar join has made several hangar server one cluster"`
+	// Overview and Disks extend Garage's API.
+	Overview *Overview     `json:"overview,omitempty" jsonschema:"only where hangar join has made several hangar server one cluster"`
+	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
 }
 
 // NodeStatus is a node and its role.
@@ -88,8 +90,9 @@ type AssignedRole struct {
 	Zone     string   `json:"zone"`
 	Tags     []string `json:"tags"`
 	Capacity *int64   `json:"capacity"`
-	// Witness extends Garage's API.
-	Witness bool `json:"witness,omitempty" jsonschema:"the block node stores blocks only while another node lacks them"`
+	// Witness and Disk extend Garage's API.
+	Witness bool   `json:"witness,omitempty" jsonschema:"the block node stores blocks only while another node lacks them"`
+	Disk    string `json:"disk,omitempty" jsonschema:"the path of the node's disk in hangar server --disks"`
 }
 
 // FreeSpace is the available and the total space of a disk, in bytes.

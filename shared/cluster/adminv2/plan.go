@@ -13,6 +13,7 @@ type PlannedCluster struct {
 	Nodes   []PlannedNode `json:"nodes"`
 	Copies  int           `json:"copies,omitempty"`
 	Witness bool          `json:"witness,omitempty" jsonschema:"a witness stands in a place of its own, besides the nodes"`
+	Disks   bool          `json:"disks,omitempty" jsonschema:"the nodes are the disks of hangar server --disks"`
 	Mbit    float64       `json:"mbit,omitempty" jsonschema:"Mbit/s at which a node takes copies"`
 	// Objects is the expected number of objects, and ObjectBytes is their average size.
 	Objects       int64   `json:"objects,omitempty" jsonschema:"how many there will be; left out: as many as fit in"`
@@ -31,7 +32,7 @@ type PlannedNode struct {
 
 // Cluster converts the request to the planner's input.
 func (p *PlannedCluster) Cluster() plan.Cluster {
-	c := plan.Cluster{Copies: p.Copies, Witness: p.Witness}
+	c := plan.Cluster{Copies: p.Copies, Witness: p.Witness, Disks: p.Disks}
 	c.Bandwidth, c.Objects, c.ObjectBytes, c.DiskFailures = int64(p.Mbit*1e6/8), p.Objects, p.ObjectBytes, p.DiskFailures
 	c.Attention = time.Duration(p.AttentionDays * 24 * float64(time.Hour))
 	if p.Partitions > 1 {

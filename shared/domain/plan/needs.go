@@ -39,8 +39,12 @@ func (f *Forecast) needs(c *Cluster) Needs {
 		n.Objects = f.Objects
 	}
 	var used, most int64
+	inZone := map[string]int64{}
 	for _, s := range f.Nodes {
 		used, most = used+s.Used, max(most, s.Used)
+		if inZone[s.Zone] += s.Used; c.Disks { // a zone is one machine
+			most = max(most, inZone[s.Zone])
+		}
 	}
 	share := float64(n.Objects) * float64(f.Copies) * float64(most) / float64(max(used, 1)) // replicas on the most loaded machine
 	blocks := 0.0

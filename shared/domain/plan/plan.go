@@ -64,6 +64,8 @@ type Cluster struct {
 	// Witness adds a witness, a small node that votes in quorums, in a separate zone and in addition
 	// to Nodes.
 	Witness bool
+	// Disks says that the nodes are disks of hangar server --disks, which are each other's witnesses.
+	Disks bool
 	// Zones is the minimum number of zones that each partition's replicas span. If Zones is 0, the
 	// replicas span as many zones as possible.
 	Zones int
@@ -139,6 +141,11 @@ func Make(c Cluster) (*Forecast, error) {
 	f.Needs = f.needs(&c)
 	if f.Witness = f.witness(&c, a); c.Witness {
 		f.Away = f.Witness.Away
+	} else if c.Disks {
+		if f.Witness = nil; c.Copies == 2 && len(c.Nodes) > 2 {
+			a = a.WithPartitionWitnesses(c.input(nil).Nodes)
+			f.Away, _ = Tolerated(&layout.Ring{Nodes: a.Nodes, Assign: a.Assign, LastIsWitness: true}, c.zones())
+		}
 	}
 	return f, nil
 }
@@ -155,6 +162,9 @@ func (c *Cluster) complete() error {
 		if n.Bytes() <= 0 {
 			return fault.New(fault.Invalid, "node %s has no disk", n.Name)
 		}
+	}
+	if c.Disks {
+		c.Copies, c.PartitionBits = cmp.Or(c.Copies, min(2, len(c.Nodes))), cmp.Or(c.PartitionBits, layout.DefaultBits)
 	}
 	if c.Copies == 0 {
 		if c.Copies = min(3, len(c.Nodes)); c.Witness {

@@ -13,7 +13,7 @@ import (
 
 // DescribeRole writes a role.
 func DescribeRole(r catalog.Role) adminv2.AssignedRole {
-	return adminv2.AssignedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, Tags: NonNil(r.Tags), Capacity: &r.CapacityBytes, Witness: r.Witness}
+	return adminv2.AssignedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, Tags: NonNil(r.Tags), Capacity: &r.CapacityBytes, Witness: r.Witness, Disk: r.Disk}
 }
 
 func describeBystander(b catalog.Bystander) adminv2.AssignedRole {

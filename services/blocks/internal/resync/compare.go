@@ -43,8 +43,10 @@ type Comparer struct {
 	*Worker
 	// Rounds counts those that reached every member, Found blocks queued.
 	Rounds, Found atomic.Int64
-	wake          chan struct{}
-	work          *work.Worker
+	// Current is set if a round has reached every member since the node started or last missed writes.
+	Current atomic.Bool
+	wake    chan struct{}
+	work    *work.Worker
 }
 
 // NewComparer returns a Comparer; Start makes it work. Errors: those of Work.
@@ -102,7 +104,7 @@ func (c *Comparer) await(ctx context.Context, changed <-chan struct{}, wait time
 	for {
 		select {
 		case <-c.Store.MissedSome():
-			if soon == nil {
+			if c.Current.Store(false); soon == nil {
 				soon = time.After(max(time.Until(rested), 0) + rand.N(spread))
 			}
 			continue
@@ -136,6 +138,7 @@ func (c *Comparer) Round(ctx context.Context) error {
 	}
 	if err == nil {
 		c.Rounds.Add(1)
+		c.Current.Store(true)
 	}
 	return err
 }

@@ -27,7 +27,14 @@ const confirmBlocks = 16
 // something is left. A witness gives up its blocks in the same way, to the keepers.
 func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 	if ring.Bits >= blockapi.LeastSetBits {
-		if n, err := m.Surplus(ctx, ring); n == 0 || err != nil {
+		witnessed := func(p layout.Partition) bool { return ring.StandsBy(p, m.Self) }
+		defer func() {
+			if left, err := m.sumOf(ctx, ring, witnessed); err == nil {
+				m.Witnessed.Store(left.Blocks)
+			}
+		}()
+		surplus, err := m.sumOf(ctx, ring, func(p layout.Partition) bool { return witnessed(p) || !ring.Holds(p, m.Self) })
+		if surplus.Refs == 0 || err != nil {
 			return err
 		}
 	}
@@ -68,17 +75,26 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 	return errors.Join(errs...)
 }
 
-// Surplus counts the blocks that the node has to hand over, as a witness or as a former replica. It
-// reads no disk while the index is unchanged.
-func (m *Mover) Surplus(ctx context.Context, ring *layout.Ring) (int64, error) {
-	foreign := blockapi.NoPartitions(ring.Bits)
+// sumOf sums up the blocks of the selected partitions. It reads no disk while the index is unchanged.
+func (m *Mover) sumOf(ctx context.Context, ring *layout.Ring, selected func(layout.Partition) bool) (blockapi.Digest, error) {
+	some := blockapi.NoPartitions(ring.Bits)
 	for p := range layout.Partition(ring.Partitions()) {
-		if !ring.Holds(p, m.Self) || ring.StandsBy(p, m.Self) {
-			foreign.Add(p)
+		if selected(p) {
+			some.Add(p)
 		}
 	}
-	sum, err := m.Store.Sum(ctx, foreign)
-	return max(sum.Blocks, min(sum.Refs, 1)), err
+	return m.Store.Sum(ctx, some)
+}
+
+// Unfilled counts the partitions that the node has yet to copy, also as a former witness.
+func (m *Mover) Unfilled() (n int) {
+	ring := m.Ring()
+	for p := layout.Partition(0); ring != nil && int(p) < len(ring.Assign); p++ {
+		if held, member := m.Store.Held(p); member && !ring.StandsBy(p, m.Self) && (!held.Complete || ring.WitnessOf(p) == m.Self && m.doubts(p)) {
+			n++
+		}
+	}
+	return n
 }
 
 func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []object.NodeID, span blockapi.Span, silent map[object.NodeID]bool) error {

@@ -1,5 +1,6 @@
 // What the copies of a layout protect from, and the next step that would protect from more.
-import { el } from './lib.js';
+import { el, bytes, plural, table } from './lib.js';
+import { bar, full } from './chart.js';
 import { link, may } from './app.js';
 
 const command = (text) => el('code', {}, text);
@@ -7,7 +8,7 @@ const command = (text) => el('code', {}, text);
 // words are the headline and the advice for a layout; none where a zone may be away already.
 function words({ roles, parameters }) {
   const keepers = roles.filter((r) => r.service === 'blocks' && r.capacity > 0 && !r.witness);
-  if (keepers.length === 0) return null;
+  if (keepers.length === 0 || keepers.some((r) => r.disk)) return null;
   if (keepers.length === 1) {
     return ['One copy on one machine: a dead disk loses data.', 'A second machine would keep a second copy, and with a third, any one machine could be away. ', may('ListMachines') ? [el('a', { href: link('machines') }, 'Invite a machine'), '.'] : [command('hangar invite'), ' prints the line to type there.']];
   }
@@ -24,6 +25,18 @@ function words({ roles, parameters }) {
 export function safer(layout) {
   const [headline, ...advice] = words(layout) || [];
   return headline && el('section', { class: 'card' }, el('strong', {}, headline), ' ', advice);
+}
+
+const tones = { ok: 'good', offline: 'bad', unwritable: 'bad' };
+
+// diskCard shows the disks of a server with --disks, and whether one may fail.
+export function diskCard({ disks, summary, usableBytes, copies }) {
+  const zoned = disks.some((d) => d.zone !== disks[0].zone);
+  const space = (d) => d.totalBytes > 0 && [bar(full(d.usedBytes / d.totalBytes), d.usedBytes / d.totalBytes), el('span', { class: 'dim small' }, `${bytes(d.usedBytes)} of ${bytes(d.totalBytes)}`)];
+  return el('section', { class: 'card', 'aria-label': 'Disks' },
+    el('p', { class: 'wrap' }, el('strong', {}, summary), el('br', {}), el('span', { class: 'dim' }, `Usable space: ${bytes(usableBytes)}, with each object on ${plural(copies, 'disk')}.`)),
+    table([['Disk'], ['State'], ['Used']], disks.map((d) => [
+      zoned ? `${d.zone}: ${d.path}` : d.path, [el('span', { class: 'tag ' + (tones[d.state] || 'warn') }, d.state), ' ', el('span', { class: 'dim small' }, d.detail)], space(d)])));
 }
 
 export const witnessDuty = 'Witness: stores files only while another node lacks them. With a full disk, it refuses them.';

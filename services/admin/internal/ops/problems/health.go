@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
@@ -116,6 +117,9 @@ func (o *Ops) Health() Health {
 
 // subjectOf identifies a process across restarts. Only storage nodes keep their ids.
 func subjectOf(n ops.Node) string {
+	if n.DiskPath != "" {
+		return n.DiskPath + " on " + n.Hostname
+	}
 	if slices.Contains(ops.StorageServices, n.Service) {
 		return fmt.Sprintf("%s node %.16s", n.Service, n.ID)
 	}
@@ -184,8 +188,13 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 		n := nodes[id]
 		n.ID, n.Service = id, service
 		readable[id], writable[id] = n.Up && (n.Failing == "" || n.ReadOnly), n.Up && n.Failing == ""
-		h.checkStorageNode(n, l, joined)
+		if disk := offlineDisk(l, id, nodes); disk == "" {
+			h.checkStorageNode(n, l, joined)
+		} else if !slices.ContainsFunc(h.Problems, func(p adminv2.Problem) bool { return p.Name == "disk-offline" && strings.Contains(p.Message, disk) }) {
+			h.add("disk-offline", "", "%s is offline", disk) // the server has not reported the cause yet
+		}
 	}
+	h.checkDisks(l, nodes, writable)
 	h.checkQuorums(l, readable, writable)
 }
 
@@ -300,7 +309,7 @@ func (o *Ops) unmounted(l *catalog.Layout) (reasons []string) {
 	}
 	for _, r := range l.Roles {
 		was, heard := nodes[r.Node]
-		if was.Up {
+		if was.Up || r.Disk != "" {
 			continue
 		}
 		for _, n := range nodes {

@@ -42,6 +42,7 @@ var kinds = map[string]kind{
 	"node-duplicate":      {severity: degraded, nextStep: "Stop the process that runs on the copied directory."},
 	"node-outdated":       {severity: degraded, nextStep: "Upgrade the process. See docs/operations/upgrade.md."},
 	"disk-failing":        {severity: degraded, nextStep: "Check the disk's mount, cable and SMART data. See docs/operations/disks.md."},
+	"disk-offline":        {severity: degraded, sources: []string{"disks"}, clusterWide: true, nextStep: "Check the disk's mount, cable and SMART data. A disk that returns catches up automatically."},
 	"disk-unmounted":      {severity: degraded, nextStep: "Check the mounts of that machine before you change the layout."},
 	"zone-unreachable":    {severity: degraded, nextStep: "Check the link between the zones."},
 	"control-unavailable": {severity: degraded, nextStep: "Check the hosts of the control state. See docs/operations/recovery.md."},

@@ -43,3 +43,16 @@ func TestPlanWithoutACluster(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanOfOneMachineWithSeveralDisks(t *testing.T) {
+	for disks, want := range map[string][2]string{
+		"2x4TB+8TB": {"8.0 TB of usable", "any 1 disk may be offline"},
+		"4TB,6TB":   {"4.0 TB of usable", "while any disk is offline"},
+		"64x1TB":    {"32 TB of usable", "any 1 disk may be lost"},
+	} {
+		out, err := run(t, "plan", "--disks", disks)
+		if err != nil || !strings.Contains(out, want[0]) || !strings.Contains(out, want[1]) || strings.Contains(out, "Witness") {
+			t.Errorf("%s: want %q, got %v\n%s", disks, want, err, out)
+		}
+	}
+}

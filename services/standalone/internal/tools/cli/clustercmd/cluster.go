@@ -71,19 +71,26 @@ func statusCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", GroupID: "cluster", Short: "Show the machines or nodes of the cluster", Args: cobra.NoArgs,
 		Long: `Show the nodes of the cluster. For joined machines, show one row per machine, and
-which machines may fail without an outage.`,
+which machines may fail without an outage. With --disks, show the same for each disk.`,
 		Example: "  hangar status\n  hangar status --verbose\n  hangar --data /var/lib/hangar status\n  hangar --endpoint http://10.0.0.1:3903 status --json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return command.ShowGet(c, cmd, "GetClusterStatus", nil, func(p *terminal.Page, s adminv2.ClusterStatus) {
-				if s.Overview != nil && !verbose {
+				if s.Disks != nil {
+					printDisks(p, s.Disks)
+					p.Line()
+				}
+				switch {
+				case s.Overview != nil && !verbose:
 					printMachines(p, s)
-				} else {
+				case s.Disks != nil && !verbose:
+					printNotes(p, s)
+				default:
 					printStatus(p, s)
 				}
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&verbose, "verbose", false, "on joined machines: show every node, with process ids and connections")
+	cmd.Flags().BoolVar(&verbose, "verbose", false, "show every node, with process ids and connections")
 	return cmd
 }
 

@@ -31,6 +31,7 @@ type planFlags struct {
 	mbit, failures  float64
 	attention, size string
 	add             []string
+	disks           bool
 }
 
 // Command returns hangar plan.
@@ -46,7 +47,7 @@ A node is written as its zone (optional) and the sizes of its disks:
   4TB              one disk
   cellar:4TB+8TB   two disks, in the zone cellar
   rack2:12x16TB    twelve disks, in the zone rack2`,
-		Example: "  hangar plan 4TB 4TB 8TB\n  hangar plan home:4TB office:4TB parents:8TB\n  hangar plan --add garage:8TB",
+		Example: "  hangar plan 4TB 4TB 8TB\n  hangar plan home:4TB office:4TB parents:8TB\n  hangar plan --disks 4TB 4TB 8TB\n  hangar plan --add garage:8TB",
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cluster, err := f.cluster()
@@ -68,6 +69,9 @@ A node is written as its zone (optional) and the sizes of its disks:
 					return command.UsageError(err)
 				}
 				cluster.Nodes = append(cluster.Nodes, n)
+			}
+			if cluster.Disks {
+				splitDisks(&cluster, cmd.Flags().Changed("mbit"))
 			}
 			forecast, err := plan.Make(cluster)
 			if err != nil {
@@ -92,6 +96,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 	u := plan.Usual
 	cmd.Flags().IntVar(&f.copies, "copies", 0, "replication factor (default: 3, or that of the running cluster)")
 	cmd.Flags().IntVar(&f.zones, "redundancy", 0, "minimum number of zones that the replicas span (default: as many as possible)")
+	cmd.Flags().BoolVar(&f.disks, "disks", false, "plan one machine with these disks, as with hangar server --disks")
 	cmd.Flags().StringArrayVar(&f.add, "add", nil, "add this node to the plan (repeatable)")
 	cmd.Flags().Float64Var(&f.mbit, "mbit", float64(u.Bandwidth)*8/1e6, "bandwidth at which a node receives data, in Mbit/s")
 	cmd.Flags().Float64Var(&f.failures, "disk-failures", u.DiskFailures*100, "annual failure rate of disks, in percent")
@@ -102,7 +107,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 }
 
 func (f *planFlags) cluster() (c plan.Cluster, err error) {
-	c = plan.Cluster{Copies: f.copies, Zones: f.zones, Assumptions: plan.Usual}
+	c = plan.Cluster{Copies: f.copies, Zones: f.zones, Disks: f.disks, Assumptions: plan.Usual}
 	if f.copies < 0 || f.zones < 0 || f.objects < 0 {
 		return c, errors.New("--copies, --redundancy and --objects must not be negative")
 	}
@@ -114,6 +119,20 @@ func (f *planFlags) cluster() (c plan.Cluster, err error) {
 		c.ObjectBytes, err = terminal.ParseBytes(f.size)
 	}
 	return c, err
+}
+
+// splitDisks makes a node of each disk. A disk without a zone is in the first disk's machine. Unless
+// a bandwidth was given, a disk is rebuilt at the speed of a hard disk.
+func splitDisks(c *plan.Cluster, hasBandwidth bool) {
+	var disks []plan.Node
+	for _, n := range c.Nodes {
+		for _, size := range n.Disks {
+			disks = append(disks, plan.Node{Name: strconv.Itoa(len(disks) + 1), Zone: cmp.Or(n.Zone, c.Nodes[0].Zone), Disks: []int64{size}})
+		}
+	}
+	if c.Nodes = disks; !hasBandwidth {
+		c.Bandwidth = 100e6
+	}
 }
 
 // maxDisks limits the disk count in a term such as 12x16TB.
@@ -207,6 +226,7 @@ func addCurrentNodes(c *command.CLI, cmd *cobra.Command, to *plan.Cluster) error
 	if err != nil {
 		return err
 	}
+	to.Disks = to.Disks || health.Disks != nil
 	stored := 0
 	for _, r := range l.Roles {
 		if r.Witness {
@@ -245,7 +265,11 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		p.Line(humanize.Comma(c.Objects), " of ", humanize.IBytes(uint64(c.ObjectBytes)), " do not fit: ", humanize.Comma(f.Objects), " do.")
 	}
 	p.Line("")
-	t := terminal.NewTable("NODE", "ZONE", "DISKS", "USABLE", "")
+	unit, size := "node", "DISKS"
+	if c.Disks {
+		unit, size = "disk", "SIZE"
+	}
+	t := terminal.NewTable(strings.ToUpper(unit), "ZONE", size, "USABLE", "")
 	uneven := slices.ContainsFunc(f.Nodes, func(n plan.Share) bool { return !n.Limits })
 	for _, n := range f.Nodes {
 		note := terminal.Faint("")
@@ -259,12 +283,12 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 	}
 	p.Table(t)
 	p.Line("")
-	away, lost := "while any node is offline, some objects can be neither read nor written.", "if any node is lost permanently, objects are lost."
+	away, lost := "while any "+unit+" is offline, some objects can be neither read nor written.", "if any "+unit+" is lost permanently, objects are lost."
 	if f.Away.Nodes > 0 {
-		away = toleranceText(f.Away) + " may be offline without affecting reads or writes."
+		away = toleranceText(unit, f.Away) + " may be offline without affecting reads or writes."
 	}
 	if f.Lost.Nodes > 0 {
-		lost = toleranceText(f.Lost) + " may be lost permanently without losing an object."
+		lost = toleranceText(unit, f.Lost) + " may be lost permanently without losing an object."
 	}
 	if f.Lost.Zones == 0 {
 		lost += " Losing a site can lose data: all replicas may be in one zone."
@@ -275,7 +299,7 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		if w.Planned {
 			p.Line("Witness: a small machine in a separate zone.", room)
 		} else {
-			p.Line("Witness: with a small machine in another zone (hangar join LINE --witness), ", toleranceText(w.Away), " may be offline.", room)
+			p.Line("Witness: with a small machine in another zone (hangar join LINE --witness), ", toleranceText(unit, w.Away), " may be offline.", room)
 		}
 	}
 	p.Line("Lost:    ", lost)
@@ -284,7 +308,7 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 		p.Line("Repair:  ", durationText(f.Repair), " to rebuild a full disk after its replacement, at ", humanize.Ftoa(float64(c.Bandwidth)*8/1e6), " Mbit/s.")
 	}
 	p.Line("Machine: ", decimalBytes(f.Needs.Memory), " of memory and ", cores(f.Needs.Cores), " for ", humanize.Comma(f.Needs.Objects), " objects, and ", decimalBytes(f.Needs.Metadata), " of disk space for metadata, preferably on an SSD.")
-	if err := printGrowth(p, c, f); err != nil {
+	if err := printGrowth(p, unit, c, f); err != nil {
 		return err
 	}
 	p.Line("")
@@ -294,14 +318,14 @@ func printForecast(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 }
 
 // printGrowth prints the capacity that one more node would add in the best zone.
-func printGrowth(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
+func printGrowth(p *terminal.Page, unit string, c plan.Cluster, f *plan.Forecast) error {
 	best, err := f.Grow(c)
 	if err != nil {
 		return err
 	}
 	size := decimalBytes(best.Node.Bytes())
 	if best.Usable == f.Usable {
-		p.Line("Growth:  one more node of ", size, " adds no capacity in any zone: enlarge the nodes that limit the capacity.")
+		p.Line("Growth:  one more ", unit, " of ", size, " adds no capacity in any zone: enlarge the ", unit, "s that limit the capacity.")
 		return nil
 	}
 	where := best.Node.Zone
@@ -311,13 +335,13 @@ func printGrowth(p *terminal.Page, c plan.Cluster, f *plan.Forecast) error {
 	case where != "":
 		where = " in " + where
 	}
-	p.Line("Growth:  ", decimalBytes(best.Usable-f.Usable), " more with one more node of ", size, where, ". If the cluster is full by then, rebalancing moves ", decimalBytes(best.Moves), " in ", durationText(best.Takes), ".")
+	p.Line("Growth:  ", decimalBytes(best.Usable-f.Usable), " more with one more ", unit, " of ", size, where, ". If the cluster is full by then, rebalancing moves ", decimalBytes(best.Moves), " in ", durationText(best.Takes), ".")
 	return nil
 }
 
 // toleranceText describes how many nodes or zones may fail at the same time.
-func toleranceText(t plan.Tolerance) string {
-	text := "any " + terminal.Plural(int64(t.Nodes), "node")
+func toleranceText(unit string, t plan.Tolerance) string {
+	text := "any " + terminal.Plural(int64(t.Nodes), unit)
 	if t.Zones > 0 {
 		text += ", or all nodes in " + terminal.Plural(int64(t.Zones), "zone") + ","
 	}

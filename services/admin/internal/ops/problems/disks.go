@@ -1,0 +1,127 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/layout"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// diskRoles returns the roles that name a disk, including the disks that are being removed.
+func diskRoles(l *catalog.Layout) (roles []catalog.Role) {
+	all := l.Roles
+	if l.Change != nil {
+		all = slices.Concat(all, l.Change.RolesBefore)
+	}
+	for _, r := range all {
+		if r.Disk != "" && !slices.ContainsFunc(roles, func(o catalog.Role) bool { return o.Zone == r.Zone && o.Disk == r.Disk && o.Service == r.Service }) {
+			roles = append(roles, r)
+		}
+	}
+	slices.SortFunc(roles, func(a, b catalog.Role) int {
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Disk, b.Disk), cmp.Compare(a.Service, b.Service))
+	})
+	return roles
+}
+
+// checkDisks describes each disk, and decides whether one may fail now.
+func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node, writable map[object.NodeID]bool) {
+	roles := diskRoles(l)
+	if len(roles) == 0 {
+		return
+	}
+	stored, size := layouts.PartitionUse(&l.Blocks, l.Roles)
+	v := &adminv2.DiskOverview{Copies: l.Blocks.Copies(), UsableBytes: size * int64(len(l.Blocks.Assign))}
+	failed, unsafe, fileSystems := "", "", map[string]string{}
+	for _, r := range roles {
+		n := nodes[r.Node]
+		d := describeDisk(r, n, stored[r.Node], l.Blocks.Joint())
+		if last := len(v.Disks) - 1; last < 0 || v.Disks[last].Path != d.Path || v.Disks[last].Zone != d.Zone {
+			v.Disks = append(v.Disks, d)
+		} else if !writable[r.Node] { // the disk's metadata node
+			v.Disks[last] = d
+		}
+		switch other := fileSystems[n.FileSystem]; {
+		case !writable[r.Node]:
+			failed = d.Path + " is " + d.State
+		case n.FileSystem != "" && other != "" && other != d.Path:
+			unsafe = other + " and " + d.Path + " are on the same file system"
+		case d.State == "syncing":
+			unsafe = cmp.Or(unsafe, d.Path+" is catching up with the other disks")
+		}
+		fileSystems[n.FileSystem] = cmp.Or(fileSystems[n.FileSystem], d.Path)
+	}
+	redundant, spare := margins(l, writable)
+	v.Redundant, v.MayFail = redundant && unsafe == "", spare && unsafe == ""
+	switch {
+	case v.MayFail:
+		v.Summary = "Any one disk may fail."
+	case failed != "" || unsafe != "":
+		v.Summary = "No disk may fail now: " + cmp.Or(failed, unsafe) + "."
+	case l.Joint():
+		v.Summary = "No disk may fail until the data has been copied."
+	case v.Redundant:
+		v.Summary = "A failed disk loses no data, but stops requests until you remove it. A third disk avoids that: hangar disk add PATH"
+	case v.Copies == 1:
+		v.Summary = "No disk may fail: each object is stored once. To add a disk, run: hangar disk add PATH"
+	default:
+		v.Summary = "No disk may fail while another node is down."
+	}
+	h.Disks = v
+}
+
+// describeDisk describes a disk by one of its nodes, which is to keep the given number of partitions.
+func describeDisk(r catalog.Role, n ops.Node, partitions int, changing bool) adminv2.DiskStatus {
+	d := adminv2.DiskStatus{Path: r.Disk, Zone: r.Zone, State: "ok", UsedBytes: n.TotalBytes - n.AvailableBytes, TotalBytes: n.TotalBytes}
+	switch {
+	case !n.Up:
+		d.State, d.UsedBytes, d.TotalBytes = "offline", 0, 0
+	case n.Failing != "":
+		d.State = "unwritable"
+	case r.Service != ops.ServiceBlocks || n.Disk == nil:
+	case changing && partitions == 0:
+		d.State = "draining"
+	case changing && n.Unfilled > 0:
+		d.State, d.Detail = "filling", fmt.Sprintf("%d %%", 100*max(partitions-n.Unfilled, 0)/partitions)
+	case n.PendingBlocks > 0:
+		d.State, d.Detail = "syncing", fmt.Sprintf("blocks to fetch or hand over: %d", n.PendingBlocks)
+	case n.Uncompared || n.Unfilled > 0:
+		d.State, d.Detail = "syncing", "not yet compared with all other disks"
+	}
+	return d
+}
+
+// margins reports whether, after the loss of one more node, every acknowledged write would still
+// have a replica, and whether every partition would still have a quorum.
+func margins(l *catalog.Layout, writable map[object.NodeID]bool) (redundant, spare bool) {
+	redundant, spare = true, true
+	for _, service := range catalog.StorageServices {
+		for p := range l.Ring(service).Assign {
+			for _, set := range l.Ring(service).Sets(layout.Partition(p)) {
+				members, majority := len(set), set.Majority()
+				down := len(slices.DeleteFunc(set, func(n object.NodeID) bool { return writable[n] }))
+				redundant, spare = redundant && down+1 < majority, spare && members-down > majority
+			}
+		}
+	}
+	return redundant, spare
+}
+
+// offlineDisk returns the disk of a node that is down on a running server, and "" for other nodes.
+func offlineDisk(l *catalog.Layout, id object.NodeID, nodes map[object.NodeID]ops.Node) string {
+	if nodes[id].Up {
+		return ""
+	}
+	for _, r := range diskRoles(l) {
+		if r.Node == id && slices.ContainsFunc(l.Roles, func(o catalog.Role) bool { return o.Zone == r.Zone && nodes[o.Node].Up }) {
+			return r.Disk
+		}
+	}
+	return ""
+}

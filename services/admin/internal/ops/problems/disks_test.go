@@ -1,0 +1,64 @@
+package problems
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+)
+
+// healthyDisks returns a layout of one partition on up to three disks, and its nodes.
+func healthyDisks(disks int) (*catalog.Layout, map[object.NodeID]ops.Node) {
+	l, nodes := &catalog.Layout{}, map[object.NodeID]ops.Node{}
+	for _, service := range catalog.StorageServices {
+		ring := l.Ring(service)
+		ring.Epoch, ring.Assign = 1, [][]uint16{[]uint16{0, 1, 2}[:disks]}
+		for i := range disks {
+			id, path := object.NodeID{service[0], byte(i)}, fmt.Sprint("/mnt/", i)
+			ring.Nodes = append(ring.Nodes, id)
+			l.Roles = append(l.Roles, catalog.Role{Node: id, Service: service, Zone: "box", Disk: path, CapacityBytes: 100})
+			nodes[id] = ops.Node{Up: true, FileSystem: path, Node: nodeapi.Node{Status: nodeapi.Status{Disk: &nodeapi.Disk{}}}}
+		}
+	}
+	l.Blocks.LastIsWitness = disks == 3
+	return l, nodes
+}
+
+func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
+	blocks, meta := object.NodeID{'b'}, object.NodeID{'m'}
+	for _, c := range []struct {
+		disks          int
+		node           object.NodeID
+		change         func(*ops.Node)
+		state, summary string
+	}{
+		{3, blocks, func(*ops.Node) {}, "ok", "Any one disk may fail"},
+		{2, blocks, func(*ops.Node) {}, "ok", "loses no data"},
+		{1, blocks, func(*ops.Node) {}, "ok", "stored once"},
+		{2, blocks, func(n *ops.Node) { n.Up = false }, "offline", "/mnt/0 is offline"},
+		{3, meta, func(n *ops.Node) { n.Up = false }, "offline", "/mnt/0 is offline"},
+		{3, blocks, func(n *ops.Node) { n.Failing = "full" }, "unwritable", "/mnt/0 is unwritable"},
+		{3, blocks, func(n *ops.Node) { n.PendingBlocks = 1 }, "syncing", "catching up"},
+		{3, blocks, func(n *ops.Node) { n.Uncompared = true }, "syncing", "catching up"},
+		{3, blocks, func(n *ops.Node) { n.FileSystem = "/mnt/1" }, "ok", "same file system"},
+	} {
+		l, nodes := healthyDisks(c.disks)
+		n := nodes[c.node]
+		c.change(&n)
+		nodes[c.node] = n
+		var h Health
+		h.checkStorage(l, nodes, nil)
+		v, mayFail := h.Disks, c.summary == "Any one disk may fail"
+		if len(v.Disks) != c.disks || v.Disks[0].State != c.state || !strings.Contains(v.Summary, c.summary) ||
+			v.MayFail != mayFail || v.Redundant != (mayFail || c.summary == "loses no data") {
+			t.Errorf("want %s and %q, got %+v", c.state, c.summary, v)
+		}
+		if !n.Up && h.Problems[0].Name != "disk-offline" {
+			t.Errorf("an offline disk is reported as %+v", h.Problems)
+		}
+	}
+}
