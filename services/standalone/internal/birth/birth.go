@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -74,15 +73,14 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 		}
 	}
 	// A cluster that lacks nothing is not asked: its admin processes may be of an earlier version.
-	var keys []adminv2.KeyItem
-	if err := c.call(ctx, get("ListKeys"), &keys); err != nil {
+	keys, err := call(ctx, c.API, adminclient.ListKeys)
+	if err != nil {
 		return made, err
 	}
 	if s.LayoutVersion > 0 && c.FormerSecret == "" && slices.ContainsFunc(keys, func(k adminv2.KeyItem) bool { return k.ID == c.AccessKey }) {
 		return made, nil
 	}
-	var out adminv2.Initialized
-	err = c.call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "InitCluster", Body: in}, &out)
+	out, err := call(ctx, c.API, adminclient.InitCluster(in))
 	made.Key, made.KeyDeleted = out.KeyMade, out.KeyDeleted
 	return made, err
 }
@@ -121,7 +119,7 @@ func stores(n adminv2.NodeStatus) bool { return slices.Contains(catalog.StorageS
 
 // reported returns the storage nodes that are up, once there are enough.
 func (c Cluster) reported(ctx context.Context) (s adminv2.ClusterStatus, err error) {
-	if err := c.call(ctx, get("GetClusterStatus"), &s); err != nil {
+	if s, err = call(ctx, c.API, adminclient.GetClusterStatus); err != nil {
 		return s, err
 	}
 	if s.LayoutVersion == 0 {
@@ -151,17 +149,13 @@ func KeyDeleted(id string) string {
 	return fmt.Sprintf("Access key %s was deleted and is not recreated. To recreate it: hangar key import %s SECRET", id, shell.Quote(id))
 }
 
-// call does one operation of the Admin API.
-func (c Cluster) call(ctx context.Context, r adminclient.Request, out any) error {
+// call calls an operation with callTimeout, and names the operation in an error.
+func call[Out any](ctx context.Context, api *adminclient.Client, op adminclient.Op[Out]) (Out, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	a, err := c.API.Call(ctx, r)
+	out, err := op.Fetch(ctx, api)
 	if err != nil {
-		return fmt.Errorf("%s: %w", r.Operation, err)
+		err = fmt.Errorf("%s: %w", op.Operation, err)
 	}
-	return a.Decode(out)
-}
-
-func get(op string) adminclient.Request {
-	return adminclient.Request{Method: http.MethodGet, Operation: op}
+	return out, err
 }

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -296,16 +295,12 @@ func (o *Options) bringUp(ctx context.Context, c *Cluster) error {
 
 // refusal says why writes are refused, empty while they are taken or nobody knows.
 func refusal(ctx context.Context, c *Cluster) string {
-	var health struct {
-		Status  string
-		Reasons []string
-	}
 	api, err := adminclient.Access{Endpoint: c.Admin, Token: c.AdminToken}.Client()
 	if err != nil {
 		return ""
 	}
-	a, err := api.Call(ctx, adminclient.Request{Method: http.MethodGet, Operation: "GetClusterHealth"})
-	if err != nil || a.Decode(&health) != nil || health.Status != "unavailable" {
+	health, err := adminclient.GetClusterHealth.Fetch(ctx, api)
+	if err != nil || health.Status != "unavailable" {
 		return ""
 	}
 	return strings.Join(health.Reasons, "\n  ")

@@ -84,10 +84,8 @@ type Request struct {
 	// Operation is the API's name of it, such as GetClusterStatus.
 	Operation string
 	Query     url.Values
-	// Body is sent as JSON unless it is nil.
+	// Body is sent as JSON, except that a []byte is sent as it is. It may be nil.
 	Body any
-	// Octets are sent as they are, instead of a Body.
-	Octets []byte
 }
 
 // Answer is what an operation answered.
@@ -167,8 +165,8 @@ func (c *Client) Raw(parent context.Context, r Request) ([]byte, http.Header, er
 func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) {
 	var body io.Reader
 	kind := "application/json"
-	if r.Octets != nil {
-		body, kind = bytes.NewReader(r.Octets), "application/octet-stream"
+	if raw, ok := r.Body.([]byte); ok {
+		body, kind = bytes.NewReader(raw), "application/octet-stream"
 	} else if r.Body != nil {
 		b, err := json.Marshal(r.Body)
 		if err != nil {

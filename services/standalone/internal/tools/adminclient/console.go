@@ -2,11 +2,9 @@ package adminclient
 
 import (
 	"context"
-	"net/http"
 	"strings"
 
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // Console returns the URL of the web console, for printing to the given writer. Only a terminal
@@ -22,12 +20,8 @@ func (c *Client) Console(ctx context.Context, to any) string {
 
 // ConsoleLink creates a one-time sign-in link for the console, with all permissions.
 func (c *Client) ConsoleLink(ctx context.Context) (string, error) {
-	a, err := c.Call(ctx, Request{Method: http.MethodPost, Operation: "CreateConsoleLink", Body: map[string]any{}})
+	link, err := CreateConsoleLink.Fetch(ctx, c)
 	if err != nil {
-		return "", err
-	}
-	var link adminv2.ConsoleLink
-	if err := a.Decode(&link); err != nil {
 		return "", err
 	}
 	return strings.TrimSuffix(c.Endpoint, "/") + link.Path, nil

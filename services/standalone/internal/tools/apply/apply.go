@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -207,16 +206,16 @@ func (r *run) execute(ctx context.Context, s step) error {
 }
 
 // post calls an operation that changes the store.
-func (r *run) post(ctx context.Context, operation string, query url.Values, body any) (adminclient.Answer, error) {
-	a, err := r.api.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: operation, Query: query, Body: body})
+func (r *run) post(ctx context.Context, request adminclient.Request) (adminclient.Answer, error) {
+	a, err := r.api.Call(ctx, request)
 	r.late = r.late || a.Late
 	return a, err
 }
 
 // call returns a function, for use in a step, that calls one Admin API operation.
-func (r *run) call(operation string, query url.Values, body any) func(context.Context) error {
+func (r *run) call(request adminclient.Request) func(context.Context) error {
 	return func(ctx context.Context) error {
-		_, err := r.post(ctx, operation, query, body)
+		_, err := r.post(ctx, request)
 		return err
 	}
 }

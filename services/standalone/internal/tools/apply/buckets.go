@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 
 	"hangar.example/hangar.git/internal/shell"
@@ -98,7 +96,7 @@ func (b *bucketPlan) planParts() error {
 
 func (b *bucketPlan) create(name string) {
 	b.add(phaseCreate, func(ctx context.Context) error {
-		a, err := b.post(ctx, "CreateBucket", nil, adminv2.NewBucket{GlobalAlias: &name})
+		a, err := b.post(ctx, adminclient.CreateBucket(adminv2.NewBucket{GlobalAlias: &name}).Request)
 		if hasCode(err, "BucketAlreadyExists") {
 			return errSkipped
 		}
@@ -107,7 +105,7 @@ func (b *bucketPlan) create(name string) {
 			err = a.Decode(&made)
 		}
 		if err == nil {
-			_, err = b.post(ctx, "MarkApplied", nil, adminv2.AppliedChange{BucketID: string(made.ID), File: b.owner, Add: []string{bucketPart, aliasPart(name)}})
+			_, err = b.post(ctx, adminclient.MarkApplied(adminv2.AppliedChange{BucketID: string(made.ID), File: b.owner, Add: []string{bucketPart, aliasPart(name)}}).Request)
 		}
 		return err
 	}, Change{Action: Add, Resource: b.label})
@@ -122,9 +120,9 @@ func (b *bucketPlan) planNames(have, want []string, part func(string) string, re
 		c, differs := b.diff(part(name), present[slices.Contains(have, name)], present[declared], declared)
 		switch c.From, c.To = "", ""; {
 		case differs && declared:
-			b.add(phaseGrant, b.call("AddBucketAlias", nil, request(&name)), c)
+			b.add(phaseGrant, b.call(adminclient.AddBucketAlias(request(&name)).Request), c)
 		case differs:
-			b.add(phaseDelete, b.call("RemoveBucketAlias", nil, request(&name)), c)
+			b.add(phaseDelete, b.call(adminclient.RemoveBucketAlias(request(&name)).Request), c)
 		}
 	}
 }
@@ -215,7 +213,7 @@ func (b *bucketPlan) prune(ctx context.Context) error {
 		return b.planPermissions()
 	}
 	b.add(phaseDelete, func(ctx context.Context) error {
-		_, err := b.post(ctx, "DeleteBucket", url.Values{"id": {b.id}}, nil)
+		_, err := b.post(ctx, adminclient.DeleteBucket.With("id", b.id).Request)
 		if hasCode(err, "BucketNotEmpty") { // the server checks again while it blocks writes
 			b.hasData[b.stored.Info.ID] = true
 			return errSkipped
@@ -231,11 +229,6 @@ func (b *bucketPlan) checkData(ctx context.Context) (bool, error) {
 	if b.hasData[b.stored.Info.ID] {
 		return true, nil
 	}
-	a, err := b.api.Call(ctx, adminclient.Request{Method: http.MethodGet, Operation: "GetBucketInfo", Query: url.Values{"id": {b.id}}})
-	if err != nil {
-		return false, err
-	}
-	var info adminv2.BucketInfo
-	err = a.Decode(&info)
+	info, err := adminclient.GetBucketInfo.With("id", b.id).Fetch(ctx, b.api)
 	return info.Objects+info.NoncurrentVersions+info.UnfinishedUploads+info.K2VItems > 0, err
 }

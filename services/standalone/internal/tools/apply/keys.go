@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -69,12 +69,12 @@ func (r *resource) createKey(id, secret string) {
 	}
 	mark := adminv2.AppliedChange{AccessKeyID: id, File: r.owner, Add: []string{keyPart}}
 	r.add(phaseCreate, func(ctx context.Context) error {
-		_, err := r.post(ctx, "SetKeySecret", nil, adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret, Create: true})
+		_, err := r.post(ctx, adminclient.SetKeySecret(adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret, Create: true}).Request)
 		if hasCode(err, "KeyAlreadyExists") {
 			return errSkipped
 		}
 		if err == nil {
-			_, err = r.post(ctx, "MarkApplied", nil, mark)
+			_, err = r.post(ctx, adminclient.MarkApplied(mark).Request)
 		}
 		return err
 	}, c)
@@ -99,7 +99,7 @@ func (r *resource) planSecret(k *adminv2.ApplyKey, secret string) {
 		r.failures = append(r.failures, fmt.Sprintf("%s: the file's secret was not applied, because the key was rotated by hand at %s: "+
 			"give the file the current secret (hangar key info %s --show-secret)", r.label, k.Info.Renewed.UTC().Format(time.RFC3339), shell.Quote(id)))
 	case k.Secret == adminv2.SecretDifferent:
-		r.add(phaseRevoke, r.call("SetKeySecret", nil, adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret}),
+		r.add(phaseRevoke, r.call(adminclient.SetKeySecret(adminv2.KeySecret{AccessKeyID: id, SecretAccessKey: secret}).Request),
 			Change{Action: Update, Resource: r.label, Field: "secret"})
 	}
 }
@@ -170,7 +170,7 @@ func (r *resource) planAttributes(k *adminv2.ApplyKey, want *applyfile.Key) erro
 		update.Policy = json.RawMessage("null")
 	}
 	if len(changes) > 0 {
-		r.add(phaseConfigure, r.call("UpdateKey", url.Values{"id": {k.Info.AccessKeyID}}, update), changes...)
+		r.add(phaseConfigure, r.call(adminclient.UpdateKey(update).With("id", k.Info.AccessKeyID).Request), changes...)
 	}
 	r.finish()
 	return nil
@@ -198,7 +198,7 @@ func (p *planner) pruneKeys() error {
 			// Deleting the key would also delete its service accounts, which the file did not create.
 			p.failures = append(p.failures, fmt.Sprintf("%s was not pruned, because it has service accounts: to delete them with it, run hangar key delete %s", r.label, shell.Quote(id)))
 		default:
-			r.add(phaseRevoke, r.call("DeleteKey", url.Values{"id": {id}}, nil), Change{Action: Remove, Resource: r.label})
+			r.add(phaseRevoke, r.call(adminclient.DeleteKey.With("id", id).Request), Change{Action: Remove, Resource: r.label})
 		}
 	}
 	return nil

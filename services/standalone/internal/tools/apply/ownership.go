@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 )
 
@@ -110,6 +111,6 @@ func (r *resource) finish() {
 	}
 	if len(r.mark.Add)+len(r.mark.Remove) > 0 {
 		subject := fmt.Sprint(r.label, ": record ", r.mark.Add, r.mark.Remove)
-		r.steps = append(r.steps, step{phaseMark, subject, nil, r.call("MarkApplied", nil, r.mark)})
+		r.steps = append(r.steps, step{phaseMark, subject, nil, r.call(adminclient.MarkApplied(r.mark).Request)})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -43,10 +44,13 @@ func (b *bucketPlan) planPermissions() error {
 			batches.add(phaseGrant, id, missing, c)
 		}
 	}
-	operations := map[phase]string{phaseRevoke: "DenyBucketKey", phaseGrant: "AllowBucketKey"}
 	for _, batch := range batches {
 		batch.request.BucketID = b.id
-		b.add(batch.phase, b.call(operations[batch.phase], nil, batch.request), batch.changes...)
+		change := adminclient.AllowBucketKey
+		if batch.phase == phaseRevoke {
+			change = adminclient.DenyBucketKey
+		}
+		b.add(batch.phase, b.call(change(batch.request).Request), batch.changes...)
 	}
 	return nil
 }

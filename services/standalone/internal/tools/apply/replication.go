@@ -2,9 +2,9 @@ package apply
 
 import (
 	"cmp"
-	"net/url"
 	"slices"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -28,7 +28,7 @@ func (b *bucketPlan) planReplication() error {
 			continue
 		}
 		if c, differs := b.diff(targetPart(name), have.URL, "", false); differs {
-			b.add(phaseDelete, b.call("RemoveReplicationTarget", url.Values{"bucketId": {b.id}}, adminv2.ReplicationTargetName{Name: name}), c)
+			b.add(phaseDelete, b.call(adminclient.RemoveReplicationTarget(adminv2.ReplicationTargetName{Name: name}).With("bucketId", b.id).Request), c)
 		} else {
 			remaining[name] = have
 		}
@@ -97,7 +97,7 @@ func (b *bucketPlan) planTarget(name string, want *applyfile.Target, path applyf
 		changes = append(changes, Change{Action: Update, Resource: b.label, Field: targetPart(name) + " secret"})
 	}
 	if len(changes) > 0 {
-		b.add(phaseTargets, b.call("SetReplicationTarget", url.Values{"bucketId": {b.id}}, request), changes...)
+		b.add(phaseTargets, b.call(adminclient.SetReplicationTarget(request).With("bucketId", b.id).Request), changes...)
 	}
 	return nil
 }

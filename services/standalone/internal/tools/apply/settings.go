@@ -3,10 +3,10 @@ package apply
 import (
 	"context"
 	"errors"
-	"net/url"
 	"slices"
 	"strconv"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -50,7 +50,13 @@ func (b *bucketPlan) planSettings() error {
 }
 
 func (b *bucketPlan) updateSettings(values map[string]any) func(context.Context) error {
-	return b.call("UpdateBucket", url.Values{"id": {b.id}}, map[string]any{"settings": values})
+	return func(ctx context.Context) error {
+		update, err := adminclient.Settings(values)
+		if err == nil {
+			_, err = b.post(ctx, adminclient.UpdateBucket(update).With("id", b.id).Request)
+		}
+		return err
+	}
 }
 
 // boundSettings checks the settings' references to keys and buckets, and fills in the ids of the

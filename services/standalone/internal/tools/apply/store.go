@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -25,16 +24,13 @@ type store struct {
 // readStore reads a snapshot of the buckets and access keys. The server also compares the given
 // secrets with the stored secrets.
 func readStore(ctx context.Context, api *adminclient.Client, credentials []adminv2.Credential) (*store, error) {
-	a, err := api.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "GetApplyState", Body: adminv2.ApplyStateRequest{Credentials: credentials}})
+	state, err := adminclient.GetApplyState(adminv2.ApplyStateRequest{Credentials: credentials}).Fetch(ctx, api)
 	if err != nil {
 		return nil, err
 	}
 	s := &store{
-		keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string]string{},
+		ApplyState: state, keys: map[string]*adminv2.ApplyKey{}, keysByName: map[string]string{},
 		buckets: map[string]*adminv2.ApplyBucket{}, bucketsByID: map[adminv2.BucketID]*adminv2.ApplyBucket{},
-	}
-	if err := a.Decode(&s.ApplyState); err != nil {
-		return nil, err
 	}
 	for i := range s.Keys {
 		k := &s.Keys[i]

@@ -3,8 +3,6 @@ package apply
 import (
 	"cmp"
 	"context"
-	"net/http"
-	"net/url"
 	"slices"
 
 	"hangar.example/hangar.git/services/internal/access"
@@ -21,11 +19,7 @@ func (p *planner) noticeUndeclaredAccess(ctx context.Context) {
 		if name == "" && b.Applied[bucketPart] != p.owner && b.Applied[adoptedPrefix+bucketPart] != p.owner {
 			continue
 		}
-		var list adminv2.BucketAccess
-		a, err := p.api.Call(ctx, adminclient.Request{Method: http.MethodGet, Operation: "ListBucketAccess", Query: url.Values{"bucket": {string(b.Info.ID)}}})
-		if err == nil {
-			err = a.Decode(&list)
-		}
+		list, err := adminclient.ListBucketAccess.With("bucket", string(b.Info.ID)).Fetch(ctx, p.api)
 		if err != nil { // an older server, or a token without this scope
 			p.notice("Access that the file does not declare could not be listed: %v", err)
 			return

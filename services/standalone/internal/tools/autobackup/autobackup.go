@@ -137,10 +137,10 @@ func (r *Runner) backUp(ctx context.Context, s schedule, began time.Time) error 
 	repository, err := r.open()
 	if err != nil {
 		report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: r.To, Error: err.Error()}
-		return errors.Join(err, call(ctx, r.API, http.MethodPost, "RecordBackup", report, new(any)))
+		return errors.Join(err, adminclient.RecordBackup(report).Send(ctx, r.API))
 	}
-	var status adminv2.BackupStatus
-	if err := call(ctx, r.API, http.MethodGet, "GetBackupStatus", nil, &status); err != nil {
+	status, err := adminclient.GetBackupStatus.Fetch(ctx, r.API)
+	if err != nil {
 		return err
 	}
 	// A destination that once had a backup, also from the command line, and is empty now is not mounted.
@@ -159,13 +159,17 @@ func (r *Runner) backUp(ctx context.Context, s schedule, began time.Time) error 
 	return err
 }
 
-func load(ctx context.Context, api *adminclient.Client) (s schedule, err error) {
-	err = call(ctx, api, http.MethodGet, "GetBackupSchedule", nil, &s)
-	return s, err
+func load(ctx context.Context, api *adminclient.Client) (schedule, error) {
+	s, err := adminclient.GetBackupSchedule.Fetch(ctx, api)
+	return schedule(s), err
 }
 
 func (s *schedule) save(ctx context.Context, api *adminclient.Client) error {
-	return call(ctx, api, http.MethodPost, "UpdateBackupSchedule", s, s)
+	saved, err := adminclient.UpdateBackupSchedule(adminv2.BackupSchedule(*s)).Fetch(ctx, api)
+	if err == nil {
+		*s = schedule(saved)
+	}
+	return err
 }
 
 func update(ctx context.Context, api *adminclient.Client, change func(*schedule)) error {
@@ -180,12 +184,4 @@ func update(ctx context.Context, api *adminclient.Client, change func(*schedule)
 func isConflict(err error) bool {
 	e, ok := errors.AsType[*adminclient.Error](err)
 	return ok && e.Status == http.StatusConflict
-}
-
-func call(ctx context.Context, api *adminclient.Client, method, operation string, in, out any) error {
-	answer, err := api.Call(ctx, adminclient.Request{Method: method, Operation: operation, Body: in})
-	if err != nil {
-		return err
-	}
-	return answer.Decode(out)
 }

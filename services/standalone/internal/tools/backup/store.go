@@ -33,17 +33,10 @@ type Store struct {
 var errListGone = errors.New("a manifest no longer exists")
 
 // call invokes an Admin API operation, and retries while the store is unavailable.
-func call[Out any](ctx context.Context, s Store, op string, in any) (Out, error) {
-	return callWithQuery[Out](ctx, s, op, nil, in)
-}
-
-func callWithQuery[Out any](ctx context.Context, s Store, op string, query url.Values, in any) (out Out, err error) {
+func call[Out any](ctx context.Context, s Store, op adminclient.Op[Out]) (out Out, err error) {
 	err = s.retry(ctx, func() error {
-		a, err := s.API.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: op, Query: query, Body: in})
-		if err != nil {
-			return err
-		}
-		return a.Decode(&out)
+		out, err = op.Fetch(ctx, s.API)
+		return err
 	})
 	return out, err
 }
@@ -76,7 +69,7 @@ const (
 func (s Store) records(ctx context.Context, after string) (adminapi.ControlRecords, error) {
 	var all []control.Record
 	for {
-		page, err := callWithQuery[adminapi.ControlRecords](ctx, s, "ExportControlRecords", url.Values{"after": {after}}, nil)
+		page, err := call(ctx, s, adminclient.ExportControlRecords.With("after", after))
 		if !page.More && page.Restores == nil {
 			return page, err
 		}
@@ -92,12 +85,11 @@ func (s Store) records(ctx context.Context, after string) (adminapi.ControlRecor
 func (s Store) recordBackup(ctx context.Context, r adminv2.BackupReport) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	_, err := s.API.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "RecordBackup", Body: r})
-	return err
+	return adminclient.RecordBackup(r).Send(ctx, s.API)
 }
 
 func (s Store) importRecords(ctx context.Context, in adminapi.ControlRecords) (adminapi.ImportedRecords, error) {
-	return call[adminapi.ImportedRecords](ctx, s, "ImportControlRecords", in)
+	return call(ctx, s, adminclient.ImportControlRecords(in))
 }
 
 // errOldStore means that an admin service has ignored a request field that it does not know.
@@ -106,7 +98,7 @@ var errOldStore = errors.New("an admin service is older than this command and ca
 // heads lists rows, without bodies, after a cursor. The returned cursor leads to the next page, and
 // is nil at the end of the listing.
 func (s Store) heads(ctx context.Context, after adminapi.RowName, versions bool) ([]adminapi.Row, *adminapi.RowName, error) {
-	page, err := call[adminapi.Heads](ctx, s, "ExportRowHeads", adminapi.HeadsRequest{After: after, Versions: versions})
+	page, err := call(ctx, s, adminclient.ExportRowHeads(adminapi.HeadsRequest{After: after, Versions: versions}))
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -128,7 +120,7 @@ func (s Store) rows(ctx context.Context, names []adminapi.RowName) ([]*adminapi.
 	out := make([]*adminapi.Row, 0, len(names))
 	for len(out) < len(names) {
 		some := names[len(out):min(len(out)+maxRowsPerRequest, len(names))]
-		got, err := call[adminapi.Rows](ctx, s, "ExportRows", adminapi.RowsRequest{Names: some})
+		got, err := call(ctx, s, adminclient.ExportRows(adminapi.RowsRequest{Names: some}))
 		if err != nil {
 			return nil, err
 		}
@@ -149,7 +141,7 @@ func (s Store) match(ctx context.Context, rows []adminapi.Row) ([]adminapi.Versi
 	out := make([]adminapi.VersionMatch, 0, len(rows))
 	for len(out) < len(rows) {
 		some := batches(heads[len(out):], maxRowsPerRequest, rowBytes)[0]
-		got, err := call[adminapi.Rows](ctx, s, "ExportRows", adminapi.RowsRequest{Match: some})
+		got, err := call(ctx, s, adminclient.ExportRows(adminapi.RowsRequest{Match: some}))
 		if err != nil {
 			return nil, err
 		}
@@ -178,7 +170,7 @@ func (s Store) write(ctx context.Context, overwrite bool, rows ...adminapi.Row) 
 }
 
 func (s Store) importRows(ctx context.Context, in adminapi.RowsImport) (adminapi.ImportedRows, error) {
-	return call[adminapi.ImportedRows](ctx, s, "ImportRows", in)
+	return call(ctx, s, adminclient.ImportRows(in))
 }
 
 // batches splits items into requests of limited count and size.
@@ -201,9 +193,7 @@ func rowBytes(r adminapi.Row) int {
 // block reads a block. If the store lacks it, the error satisfies concernsItem.
 func (s Store) block(ctx context.Context, h object.Hash) (plain []byte, err error) {
 	err = s.retry(ctx, func() error {
-		plain, _, err = s.API.Raw(ctx, adminclient.Request{
-			Method: http.MethodGet, Operation: "ExportBlock", Query: url.Values{"hash": {h.String()}},
-		})
+		plain, _, err = s.API.Raw(ctx, adminclient.ExportBlock.With("hash", h.String()).Request)
 		return err
 	})
 	return plain, err
@@ -214,20 +204,17 @@ func (s Store) putBlock(ctx context.Context, o blockapi.Owner, plain []byte) err
 		"bucketId": {o.Bucket.String()}, "key": {o.Key}, "version": {o.Version.String()},
 		"manifest": {o.Manifest.String()}, "part": {strconv.Itoa(int(o.Part))},
 	}
-	return s.retry(ctx, func() error {
-		_, _, err := s.API.Raw(ctx, adminclient.Request{Method: http.MethodPost, Operation: "ImportBlock", Query: query, Octets: plain})
-		return err
-	})
+	return s.retry(ctx, func() error { return adminclient.ImportBlock(plain).WithQuery(query).Send(ctx, s.API) })
 }
 
 // reference records that the given manifest references the blocks, and returns the blocks that are
 // unreadable. If any block is unreadable, the store may not have added any reference.
 func (s Store) reference(ctx context.Context, o blockapi.Owner, hashes []object.Hash) (missing []object.Hash, err error) {
-	done, err := call[adminapi.ReferencedBlocks](ctx, s, "ReferenceBlocks", adminapi.BlocksReference{
+	done, err := call(ctx, s, adminclient.ReferenceBlocks(adminapi.BlocksReference{
 		Owner: adminapi.BlockOwner{
 			Bucket: o.Bucket, Key: o.Key, Version: o.Version.String(), Manifest: o.Manifest.String(), Part: o.Part,
 		}, Hashes: hashes, Read: true,
-	})
+	}))
 	if err != nil || done.Complete {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -28,7 +29,7 @@ permissions, all kinds of policies, ACLs, websites and public access blocks.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar access list photos\n  hangar access list photos --json",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return command.ShowGet(c, cmd, "ListBucketAccess", url.Values{"bucket": {args[0]}}, func(p *terminal.Page, b adminv2.BucketAccess) {
+			return command.Run(c, cmd, adminclient.ListBucketAccess.With("bucket", args[0]), func(p *terminal.Page, b adminv2.BucketAccess) {
 				p.List(command.AccessTable(b.Principals), "The bucket is private, and no key has access.")
 				p.Line()
 				p.Line("HANGAR_ADMIN_TOKEN has full access. For other administrators, see hangar admin-token list.")
@@ -63,7 +64,7 @@ if the request is allowed.`,
 					return err
 				}
 			}
-			d, err := command.Submit[adminv2.AccessDecision](c, cmd, "CheckAccess", nil, in)
+			d, err := command.Fetch(c, cmd, adminclient.CheckAccess(in))
 			if err != nil {
 				return err
 			}
@@ -106,7 +107,7 @@ func accessDenials(c *command.CLI) *cobra.Command {
 from a client's error. Each gateway keeps a few thousand denials until it restarts.`,
 		Example: "  hangar access denials\n  hangar access denials 5F3C0A91D27E44B8",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			found, err := command.Fetch[adminv2.Denials](c, cmd, "ListDenials", url.Values{"requestId": args})
+			found, err := command.Fetch(c, cmd, adminclient.ListDenials.WithQuery(url.Values{"requestId": args}))
 			if err != nil {
 				return err
 			}

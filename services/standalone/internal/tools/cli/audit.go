@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/quantity"
 	"hangar.example/hangar.git/shared/rows/audit"
 )
@@ -85,7 +85,7 @@ one entry per line (docs/audit.md).`,
 // listAudit prints audit log entries page by page.
 func listAudit(c *command.CLI, cmd *cobra.Command, q url.Values) error {
 	for found := 0; ; {
-		page, err := command.Fetch[adminv2.AuditEntries](c, cmd, "ListAuditEntries", q)
+		page, err := command.Fetch(c, cmd, adminclient.ListAuditEntries.WithQuery(q))
 		if err != nil {
 			return err
 		}

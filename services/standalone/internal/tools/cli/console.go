@@ -5,8 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 func consoleCommand(c *command.CLI) *cobra.Command {
@@ -20,7 +22,7 @@ expires after an hour: share it only with administrators.`,
 			if err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "CreateConsoleLink", nil, map[string]any{}, func(p *terminal.Page, link struct{ Path string }) {
+			return command.Run(c, cmd, adminclient.CreateConsoleLink, func(p *terminal.Page, link adminv2.ConsoleLink) {
 				p.Line(strings.TrimSuffix(api.Endpoint, "/") + link.Path)
 			})
 		},

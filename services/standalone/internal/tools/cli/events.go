@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -23,15 +24,13 @@ func eventsCommand(c *command.CLI) *cobra.Command {
 		Long: `Show which buckets send event notifications to which targets, how many events are
 queued for each target, and why. HANGAR_EVENT_TARGETS defines the targets
 (docs/events.md).`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "ListEventRoutes", nil, printRoutes)
-		},
+		RunE: command.Runs(c, adminclient.ListEventRoutes, printRoutes),
 	}
 	test := &cobra.Command{
 		Use: "test TARGET", Short: "Send a test event to a target", Args: cobra.ExactArgs(1),
 		Example: "  hangar events test orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return command.ShowPost(c, cmd, "SendTestEvent", nil, adminv2.TestEvent{Target: args[0]}, func(p *terminal.Page, _ struct{}) {
+			return command.Run(c, cmd, adminclient.SendTestEvent(adminv2.TestEvent{Target: args[0]}), func(p *terminal.Page, _ adminv2.Done) {
 				p.Line(args[0], " has accepted a test event")
 			})
 		},
@@ -59,7 +58,7 @@ exists.`,
 			}
 			sum := adminv2.DroppedEvents{More: true}
 			for sum.More {
-				step, err := command.Submit[adminv2.DroppedEvents](c, cmd, "DropEvents", nil, in)
+				step, err := command.Fetch(c, cmd, adminclient.DropEvents(in))
 				if err != nil {
 					return err
 				}

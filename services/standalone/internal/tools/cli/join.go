@@ -37,14 +37,14 @@ public address with --address, which is remembered. In a cluster of separate
 processes, the port belongs to hangar nats.`,
 		Example: "  hangar invite\n  hangar invite --address home.example.org:3901\n  hangar invite --storage-only",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a, err := c.Post(cmd, "InviteMachine", nil, adminv2.Invite{Addresses: addrs})
+			a, err := c.Call(cmd, adminclient.InviteMachine(adminv2.Invite{Addresses: addrs}).Request)
 			if err == nil && storageOnly {
 				a.JSON, err = forStorageOnly(c, cmd, a)
 			}
 			if err != nil {
 				return err
 			}
-			return command.Show(c, cmd, a, func(p *terminal.Page, made struct{ Line string }) {
+			return command.Show(c, cmd, a, func(p *terminal.Page, made adminv2.Invitation) {
 				p.Line("hangar join " + made.Line)
 			})
 		},
@@ -65,7 +65,7 @@ func forStorageOnly(c *command.CLI, cmd *cobra.Command, a adminclient.Answer) ([
 	if err != nil {
 		return nil, err
 	}
-	status, err := command.Fetch[adminv2.SealStatus](c, cmd, "GetSealStatus", nil)
+	status, err := command.Fetch(c, cmd, adminclient.GetSealStatus)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -27,7 +28,7 @@ within a minute; small numbers of reads are reported later (docs/audit.md).`,
 			if err != nil {
 				return err
 			}
-			return command.ShowGet(c, cmd, "GetUsage", q, func(p *terminal.Page, u adminv2.Usage) { printUsage(p, u, strings.Split(q.Get("by"), ",")) })
+			return command.Run(c, cmd, adminclient.GetUsage.WithQuery(q), func(p *terminal.Page, u adminv2.Usage) { printUsage(p, u, strings.Split(q.Get("by"), ",")) })
 		},
 	}
 	flags.add(cmd, "by", "bucket", "fields to group by, comma separated: key, bucket, and hour or day")

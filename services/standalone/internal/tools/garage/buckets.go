@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -61,11 +61,11 @@ func (g *Import) Pair(ctx context.Context, source *adminv2.BucketInfo) (b *migra
 			return nil, err
 		}
 	}
-	if err = g.Hangar.Allow(ctx, b.ID, g.To.KeyID, adminv2.BucketPermChange{Read: true, Write: true, Owner: true}); err == nil && !known {
+	if err = allow(ctx, g.Hangar.API, b.ID, g.To.KeyID, adminv2.BucketPermChange{Read: true, Write: true, Owner: true}); err == nil && !known {
 		err = g.checkUnused(ctx, source, b)
 	}
 	if err == nil && source.ID != "" { // only an owner may read the website and CORS settings
-		err = explain(g.Garage.Allow(ctx, source.ID, g.From.KeyID, adminv2.BucketPermChange{Read: true, Owner: true}))
+		err = explain(allow(ctx, g.Garage, source.ID, g.From.KeyID, adminv2.BucketPermChange{Read: true, Owner: true}))
 	}
 	if err != nil {
 		return nil, err
@@ -91,11 +91,11 @@ func (g *Import) findOrCreate(ctx context.Context, names []adminv2.LocalAlias) (
 	default:
 		in.LocalAlias = &adminv2.NewBucketAlias{AccessKeyID: names[0].AccessKeyID, Alias: names[0].Alias}
 	}
-	var made adminv2.ApplyBucket
-	if err := g.Hangar.Post(ctx, "CreateBucket", "", in, &made.Info); err != nil {
+	made, err := adminclient.CreateBucket(in).Fetch(ctx, g.Hangar.API)
+	if err != nil {
 		return nil, err
 	}
-	return g.Hangar.AddBucket(made), nil
+	return g.Hangar.AddBucket(adminv2.ApplyBucket{Info: made}), nil
 }
 
 // checkUnused refuses a new pair that would mix the data of two buckets.
@@ -116,7 +116,7 @@ func (g *Import) checkUnused(ctx context.Context, source *adminv2.BucketInfo, b 
 	var counted adminv2.BucketInfo
 	objects, err := target.Pages(remote.Query{FirstPage: 1, Versions: !g.Back}).Next(ctx)
 	if err == nil && !g.Back {
-		err = g.Hangar.Get(ctx, "GetBucketInfo", url.Values{"id": {name}}, &counted)
+		counted, err = adminclient.GetBucketInfo.With("id", name).Fetch(ctx, g.Hangar.API)
 	}
 	if err == nil && !g.Merge && (len(objects) > 0 || counted.K2VItems > 0) {
 		return errors.New("the target has a bucket of this name with data of unknown origin, so nothing was copied. If both are the same bucket, pass --merge")
@@ -182,12 +182,18 @@ func (g *Import) setPart(ctx context.Context, b *migrate.NotedBucket, part, valu
 		if key != "" {
 			change = adminv2.AliasChange{BucketID: id, LocalAlias: &name, AccessKeyID: &key}
 		}
-		return g.Hangar.Post(ctx, map[bool]string{true: "AddBucketAlias", false: "RemoveBucketAlias"}[add], "", change, nil)
+		if add {
+			return adminclient.AddBucketAlias(change).Send(ctx, g.Hangar.API)
+		}
+		return adminclient.RemoveBucketAlias(change).Send(ctx, g.Hangar.API)
 	case "permission":
-		change := adminv2.PermissionChange{BucketID: id, AccessKeyID: key, Permissions: &adminv2.BucketPermChange{Read: name == "read", Write: name == "write", Owner: name == "owner"}}
-		return g.Hangar.Post(ctx, map[bool]string{true: "AllowBucketKey", false: "DenyBucketKey"}[add], "", change, nil)
+		change := adminclient.Permissions(b.ID, key, adminv2.BucketPermChange{Read: name == "read", Write: name == "write", Owner: name == "owner"})
+		if add {
+			return adminclient.AllowBucketKey(change).Send(ctx, g.Hangar.API)
+		}
+		return adminclient.DenyBucketKey(change).Send(ctx, g.Hangar.API)
 	case "setting":
-		return g.Hangar.Post(ctx, "UpdateBucket", id, adminv2.BucketUpdate{Settings: adminv2.SettingsUpdate{name: json.RawMessage(cmp.Or(value, "null"))}}, nil)
+		return adminclient.UpdateBucket(adminv2.BucketUpdate{Settings: adminv2.SettingsUpdate{name: json.RawMessage(cmp.Or(value, "null"))}}).With("id", id).Send(ctx, g.Hangar.API)
 	}
 	if b.Settings.PublicAccessBlock != nil {
 		return conflictError("the bucket has a public access block of its own")
@@ -196,5 +202,9 @@ func (g *Import) setPart(ctx context.Context, b *migrate.NotedBucket, part, valu
 	for _, change := range setting.IgnoredLists() {
 		update[change.Name] = change.Value
 	}
-	return g.Hangar.Post(ctx, "UpdateBucket", id, adminv2.BucketUpdate{Settings: update}, nil)
+	return adminclient.UpdateBucket(adminv2.BucketUpdate{Settings: update}).With("id", id).Send(ctx, g.Hangar.API)
+}
+
+func allow(ctx context.Context, api *adminclient.Client, bucket adminv2.BucketID, key string, p adminv2.BucketPermChange) error {
+	return adminclient.AllowBucketKey(adminclient.Permissions(bucket, key, p)).Send(ctx, api)
 }

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +23,7 @@ import (
 type Import struct {
 	Hangar *migrate.Catalog
 	// Garage has no client if the admin token is not given. Only Pair and Finish work then.
-	Garage migrate.Admin
+	Garage *adminclient.Client
 	// From and To are the S3 APIs of Garage and Hangar. FromK2V may be empty.
 	From, To       migrate.Store
 	FromK2V, ToK2V string
@@ -52,8 +51,8 @@ const temporaryKey = "hangar import (temporary)"
 // Begin returns the buckets with the given aliases or ids, or else all buckets, and imports their
 // access keys. It sets the credentials of From to a temporary key. The caller must call End.
 func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInfo, error) {
-	var keys []adminv2.KeyItem
-	if err := g.Garage.Get(ctx, "ListKeys", nil, &keys); err != nil {
+	keys, err := adminclient.ListKeys.Fetch(ctx, g.Garage)
+	if err != nil {
 		return nil, explain(err)
 	}
 	for _, k := range keys {
@@ -61,7 +60,7 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 			return nil, errors.New("--garage-admin is the Admin API of Hangar itself: give Garage's")
 		}
 		if k.Name == temporaryKey { // left by a killed run
-			if err := g.Garage.Post(ctx, "DeleteKey", k.ID, nil, nil); err != nil {
+			if err := adminclient.DeleteKey.With("id", k.ID).Send(ctx, g.Garage); err != nil {
 				return nil, explain(err)
 			}
 		}
@@ -90,7 +89,7 @@ func explain(err error) error {
 	switch e, ok := errors.AsType[*adminclient.Error](err); {
 	case ok && e.Refused():
 		e.Message = "Garage refuses " + e.Operation + ": set GARAGE_ADMIN_TOKEN to its admin token, and --garage-admin to its Admin API"
-	case ok && e.Operation == "ListKeys" && !e.Unreachable():
+	case ok && e.Operation == adminclient.ListKeys.Operation && !e.Unreachable():
 		e.Message = "--garage-admin is not the Admin API of Garage 2.0 or later"
 	case ok:
 		e.Message = "Garage: " + e.Message
@@ -99,8 +98,8 @@ func explain(err error) error {
 }
 
 func (g *Import) readBuckets(ctx context.Context, names []string) (buckets []adminv2.BucketInfo, err error) {
-	var all []adminv2.BucketItem
-	if err := g.Garage.Get(ctx, "ListBuckets", nil, &all); err != nil {
+	all, err := adminclient.ListBuckets.Fetch(ctx, g.Garage)
+	if err != nil {
 		return nil, err
 	}
 	unknown := slices.Clone(names)
@@ -113,13 +112,14 @@ func (g *Import) readBuckets(ctx context.Context, names []string) (buckets []adm
 		if len(names) > 0 && !slices.ContainsFunc(names, matches) {
 			continue
 		}
-		var b struct { // the rules are read through S3, and their JSON varies between releases
+		type garageBucket struct { // the rules are read through S3, and their JSON varies between releases
 			adminv2.BucketInfo
 			Website   json.RawMessage `json:"websiteConfig"`
 			CORS      json.RawMessage `json:"corsRules"`
 			Lifecycle json.RawMessage `json:"lifecycleRules"`
 		}
-		if err := g.Garage.Get(ctx, "GetBucketInfo", url.Values{"id": {string(item.ID)}}, &b); err != nil {
+		b, err := adminclient.Op[garageBucket](adminclient.GetBucketInfo).With("id", string(item.ID)).Fetch(ctx, g.Garage)
+		if err != nil {
 			return nil, err
 		}
 		b.Keys = slices.DeleteFunc(b.Keys, func(k adminv2.BucketInfoKey) bool { return k.Name == temporaryKey })
@@ -134,8 +134,10 @@ func (g *Import) readBuckets(ctx context.Context, names []string) (buckets []adm
 
 func (g *Import) createTemporaryKey(ctx context.Context) error {
 	const lifetime = 30 * 24 * time.Hour
-	var k struct{ AccessKeyID, SecretAccessKey string }
-	if err := g.Garage.Post(ctx, "CreateKey", "", adminv2.KeyChange{Name: new(temporaryKey), Expiration: new(time.Now().Add(lifetime).UTC())}, &k); err != nil {
+	type credentials struct{ AccessKeyID, SecretAccessKey string }
+	create := adminclient.CreateKey(adminv2.KeyChange{Name: new(temporaryKey), Expiration: new(time.Now().Add(lifetime).UTC())})
+	k, err := adminclient.Op[credentials](create).Fetch(ctx, g.Garage)
+	if err != nil {
 		return err
 	}
 	g.From.KeyID, g.From.Secret, g.From.Token = k.AccessKeyID, k.SecretAccessKey, ""
@@ -153,8 +155,8 @@ func (g *Import) createTemporaryKey(ctx context.Context) error {
 
 // End deletes the temporary key in Garage, also after an interruption.
 func (g *Import) End(ctx context.Context) error {
-	if g.Garage.Client == nil || g.From.KeyID == "" {
+	if g.Garage == nil || g.From.KeyID == "" {
 		return nil
 	}
-	return explain(g.Garage.Post(context.WithoutCancel(ctx), "DeleteKey", g.From.KeyID, nil, nil))
+	return explain(adminclient.DeleteKey.With("id", g.From.KeyID).Send(context.WithoutCancel(ctx), g.Garage))
 }

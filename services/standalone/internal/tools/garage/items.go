@@ -12,13 +12,13 @@ import (
 	"iter"
 	"maps"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -41,11 +41,9 @@ var emptyItemTable = regexp.MustCompile(`(?m)^\s*k2v_item\s+0\s`)
 
 // mayHaveItems is false if every node of Garage says that it has no K2V items.
 func (g *Import) mayHaveItems(ctx context.Context) bool {
-	var nodes struct {
-		Success map[string]struct{ Freeform string }
-		Error   map[string]string
-	}
-	maybe := g.Garage.Get(ctx, "GetNodeStatistics", url.Values{"node": {"*"}}, &nodes) != nil || len(nodes.Error) > 0
+	type statistics = adminv2.PerNode[struct{ Freeform string }]
+	nodes, err := adminclient.Op[statistics](adminclient.GetNodeStatistics).With("node", "*").Fetch(ctx, g.Garage)
+	maybe := err != nil || len(nodes.Error) > 0
 	for _, node := range nodes.Success {
 		maybe = maybe || strings.Contains(node.Freeform, "k2v") && !emptyItemTable.MatchString(node.Freeform)
 	}

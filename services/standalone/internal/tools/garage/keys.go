@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
@@ -50,14 +49,14 @@ func (g *Import) importKeys(ctx context.Context, keys []adminv2.KeyItem, buckets
 }
 
 func (g *Import) importKey(ctx context.Context, id string, record recorder) error {
-	var want, have adminv2.KeyInfo
-	query := url.Values{"id": {id}, "showSecretKey": {"true"}}
-	if err := g.Garage.Get(ctx, "GetKeyInfo", query, &want); err != nil || want.SecretAccessKey == nil {
+	info := adminclient.GetKeyInfo.With("id", id).With("showSecretKey", "true")
+	want, err := info.Fetch(ctx, g.Garage)
+	if err != nil || want.SecretAccessKey == nil {
 		return cmp.Or(explain(err), errors.New("the source does not show it"))
 	}
 	if g.Hangar.Keys[id] == nil {
 		in := adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: *want.SecretAccessKey, Name: &want.Name, UnlessDeleted: !g.Overwrite}
-		err := g.Hangar.Post(ctx, "ImportKey", "", in, nil)
+		err := adminclient.ImportKey(in).Send(ctx, g.Hangar.API)
 		if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Status == http.StatusConflict {
 			return conflictError("the key was deleted in Hangar: --overwrite imports it again")
 		} else if err != nil {
@@ -65,7 +64,8 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 		}
 		g.Hangar.AddKey(id, nil)
 	}
-	if err := g.Hangar.Get(ctx, "GetKeyInfo", query, &have); err != nil {
+	have, err := info.Fetch(ctx, g.Hangar.API)
+	if err != nil {
 		return err
 	}
 	if have.SecretAccessKey == nil || *have.SecretAccessKey != *want.SecretAccessKey {
@@ -82,7 +82,7 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 		default:
 			change.Allow = create
 		}
-		return g.Hangar.Post(ctx, "UpdateKey", id, change, nil)
+		return adminclient.UpdateKey(change).With("id", id).Send(ctx, g.Hangar.API)
 	})
 	return notes.Set(ctx, originNote, yes)
 }

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -10,39 +9,9 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// Admin calls the Admin API of Hangar or of Garage.
-type Admin struct{ *adminclient.Client }
-
-// Get calls an operation with GET, and decodes the response.
-func (a Admin) Get(ctx context.Context, operation string, query url.Values, out any) error {
-	return a.do(ctx, adminclient.Request{Method: http.MethodGet, Operation: operation, Query: query}, out)
-}
-
-// Post calls an operation with POST. The id and the destination of the response are optional.
-func (a Admin) Post(ctx context.Context, operation, id string, in, out any) error {
-	r := adminclient.Request{Method: http.MethodPost, Operation: operation, Body: in}
-	if id != "" {
-		r.Query = url.Values{"id": {id}}
-	}
-	return a.do(ctx, r, out)
-}
-
-func (a Admin) do(ctx context.Context, r adminclient.Request, out any) error {
-	answer, err := a.Call(ctx, r)
-	if err != nil || out == nil {
-		return err
-	}
-	return answer.Decode(out)
-}
-
-// Allow grants a key permissions on a bucket.
-func (a Admin) Allow(ctx context.Context, bucket adminv2.BucketID, key string, p adminv2.BucketPermChange) error {
-	return a.Post(ctx, "AllowBucketKey", "", adminv2.PermissionChange{BucketID: string(bucket), AccessKeyID: key, Permissions: &p}, nil)
-}
-
 // Catalog holds Hangar's buckets and keys with their notes, as of the start of an import.
 type Catalog struct {
-	Admin
+	API     *adminclient.Client
 	Buckets []*NotedBucket
 	Keys    map[string]*Notes
 }
@@ -54,12 +23,12 @@ type NotedBucket struct {
 }
 
 // ReadCatalog reads the buckets and keys of Hangar.
-func ReadCatalog(ctx context.Context, hangar Admin) (*Catalog, error) {
-	var state adminv2.ApplyState
-	if err := hangar.Post(ctx, "GetApplyState", "", adminv2.ApplyStateRequest{}, &state); err != nil {
+func ReadCatalog(ctx context.Context, hangar *adminclient.Client) (*Catalog, error) {
+	state, err := adminclient.GetApplyState(adminv2.ApplyStateRequest{}).Fetch(ctx, hangar)
+	if err != nil {
 		return nil, err
 	}
-	c := &Catalog{Admin: hangar, Keys: map[string]*Notes{}}
+	c := &Catalog{API: hangar, Keys: map[string]*Notes{}}
 	for _, b := range state.Buckets {
 		c.AddBucket(b)
 	}
@@ -74,12 +43,14 @@ func (c *Catalog) AddBucket(stored adminv2.ApplyBucket) *NotedBucket {
 	b := &NotedBucket{BucketInfo: stored.Info}
 	b.Notes = storedNotes(stored.Applied, func(ctx context.Context, change adminv2.AppliedChange) error {
 		if b.ID == "" {
-			if err := c.Get(ctx, "GetBucketInfo", url.Values{"globalAlias": b.GlobalAliases}, &b.BucketInfo); err != nil {
+			info, err := adminclient.GetBucketInfo.WithQuery(url.Values{"globalAlias": b.GlobalAliases}).Fetch(ctx, c.API)
+			if err != nil {
 				return err
 			}
+			b.BucketInfo = info
 		}
 		change.BucketID = string(b.ID)
-		return c.Post(ctx, "MarkApplied", "", change, nil)
+		return adminclient.MarkApplied(change).Send(ctx, c.API)
 	})
 	c.Buckets = append(c.Buckets, b)
 	return b
@@ -89,7 +60,7 @@ func (c *Catalog) AddBucket(stored adminv2.ApplyBucket) *NotedBucket {
 func (c *Catalog) AddKey(id string, applied map[string]string) {
 	c.Keys[id] = storedNotes(applied, func(ctx context.Context, change adminv2.AppliedChange) error {
 		change.AccessKeyID = id
-		return c.Post(ctx, "MarkApplied", "", change, nil)
+		return adminclient.MarkApplied(change).Send(ctx, c.API)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/backup"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
@@ -91,7 +92,7 @@ backup, use hangar restore; see docs/operations/backup.md.`,
 // recordSetupFailure reports a backup that could not start, for example without its key file.
 func recordSetupFailure(c *command.CLI, cmd *cobra.Command, destination string, failure error) {
 	report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: destination, Error: failure.Error()}
-	if _, err := c.Post(cmd, "RecordBackup", nil, report); err != nil {
+	if _, err := c.Call(cmd, adminclient.RecordBackup(report).Request); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: hangar health will not show this failure:", terminal.Clean(err.Error()))
 	}
 }

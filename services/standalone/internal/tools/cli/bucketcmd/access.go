@@ -29,8 +29,8 @@ func principalsOf(b adminv2.BucketInfo) (all []adminv2.PrincipalAccess) {
 }
 
 // changePermission grants or revokes a permission, and warns about access that outlasts a revocation.
-func changePermission(c *command.CLI, cmd *cobra.Command, op string, in adminv2.PermissionChange) error {
-	a, err := c.Post(cmd, op, command.WithAccess("folderPolicy", "true"), in)
+func changePermission(c *command.CLI, cmd *cobra.Command, op bucketOp) error {
+	a, err := c.Call(cmd, op.With("folderPolicy", "true").WithAccess().Request)
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,12 @@ package bucketcmd
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -23,10 +23,10 @@ characters).`,
 	}
 	cmd.AddCommand(
 		bucketCreate(c), bucketList(c), bucketShow(c), bucketDelete(c),
-		bucketPermission(c, "allow", "grant", "AllowBucketKey", "Grant a key access to a bucket"),
-		bucketPermission(c, "deny", "revoke", "DenyBucketKey", "Revoke access of a key to a bucket"),
-		bucketAlias(c, "alias", "AddBucketAlias", "Add an alias to a bucket"),
-		bucketAlias(c, "unalias", "RemoveBucketAlias", "Remove an alias from a bucket"),
+		bucketPermission(c, "allow", "grant", adminclient.AllowBucketKey, "Grant a key access to a bucket"),
+		bucketPermission(c, "deny", "revoke", adminclient.DenyBucketKey, "Revoke access of a key to a bucket"),
+		bucketAlias(c, "alias", adminclient.AddBucketAlias, "Add an alias to a bucket"),
+		bucketAlias(c, "unalias", adminclient.RemoveBucketAlias, "Remove an alias from a bucket"),
 		bucketSet(c), bucketRewind(c), bucketClone(c), bucketWebsite(c), bucketQuotas(c), bucketInspect(c), bucketCleanup(c),
 	)
 	return cmd
@@ -37,7 +37,7 @@ func bucketCreate(c *command.CLI) *cobra.Command {
 		Use: "create NAME", Short: "Create a bucket", Args: cobra.ExactArgs(1),
 		Example: "  hangar bucket create photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return command.ShowPost(c, cmd, "CreateBucket", command.WithAccess(), adminv2.NewBucket{GlobalAlias: &args[0]}, printBucket)
+			return command.Run(c, cmd, adminclient.CreateBucket(adminv2.NewBucket{GlobalAlias: &args[0]}).WithAccess(), printBucket)
 		},
 	}
 }
@@ -51,7 +51,7 @@ func bucketList(c *command.CLI) *cobra.Command {
 			if sizes {
 				return bucketSizes(c, cmd)
 			}
-			return command.ShowGet(c, cmd, "ListBuckets", nil, func(p *terminal.Page, list []adminv2.BucketItem) {
+			return command.Run(c, cmd, adminclient.ListBuckets, func(p *terminal.Page, list []adminv2.BucketItem) {
 				t := terminal.NewTable("ID", "CREATED", "NAMES", "PUBLIC")
 				for _, b := range list {
 					names := b.GlobalAliases
@@ -72,7 +72,7 @@ const noBuckets = "No buckets yet. Create one with: hangar bucket create NAME"
 
 // bucketSizes lists all buckets with what they hold, the largest first.
 func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
-	return command.ShowGet(c, cmd, "ListBucketsInfo", command.WithAccess(), func(p *terminal.Page, list []adminv2.BucketInfo) {
+	return command.Run(c, cmd, adminclient.ListBucketsInfo.WithAccess(), func(p *terminal.Page, list []adminv2.BucketInfo) {
 		slices.SortStableFunc(list, func(a, b adminv2.BucketInfo) int { return cmp.Compare(b.TotalBytes(), a.TotalBytes()) })
 		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "TOTAL", "ACCESS")
 		for _, b := range list {
@@ -99,13 +99,9 @@ func bucketShow(c *command.CLI) *cobra.Command {
 		Use: "info BUCKET", Short: "Show a bucket's size, settings and access keys", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar bucket info photos\n  hangar bucket info 5f3c",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			return command.ShowGet(c, cmd, "GetBucketInfo", command.WithAccess("id", string(b.ID)), printBucket)
-		},
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, _ []string) error {
+			return command.Run(c, cmd, adminclient.GetBucketInfo.With("id", string(b.ID)).WithAccess(), printBucket)
+		}),
 	}
 }
 
@@ -186,16 +182,12 @@ func bucketDelete(c *command.CLI) *cobra.Command {
 		Use: "delete BUCKET", Short: "Delete an empty bucket", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar bucket delete photos\n  hangar bucket delete photos --yes",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the bucket %s and all its names?", args[0])); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "DeleteBucket", url.Values{"id": {string(b.ID)}}, nil, command.Message("The bucket "+args[0]+" is deleted"))
-		},
+			return command.Report(c, cmd, adminclient.DeleteBucket.With("id", string(b.ID)), "The bucket "+args[0]+" is deleted")
+		}),
 	})
 }
 
@@ -207,41 +199,35 @@ func rights(cmd *cobra.Command, p *adminv2.BucketPermChange) {
 	cmd.MarkFlagsOneRequired("read", "write", "owner")
 }
 
-func bucketPermission(c *command.CLI, use, alias, op, short string) *cobra.Command {
+type bucketOp = adminclient.Op[adminv2.BucketInfo]
+
+func bucketPermission(c *command.CLI, use, alias string, op func(adminv2.PermissionBatch) bucketOp, short string) *cobra.Command {
 	var p adminv2.BucketPermChange
 	cmd := &cobra.Command{
 		Use: use + " BUCKET KEY", Aliases: []string{alias}, Short: short, Args: cobra.ExactArgs(2),
 		Long:              short + ". hangar bucket " + alias + " is the same.",
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, command.KeyNames),
 		Example:           fmt.Sprintf("  hangar bucket %[1]s photos phone --read --write\n  hangar bucket %[1]s photos GK0123456789abcdef01234567 --owner", use),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			key, err := c.FindKey(cmd, args[1])
 			if err != nil {
 				return err
 			}
-			return changePermission(c, cmd, op, adminv2.PermissionChange{BucketID: string(b.ID), AccessKeyID: key, Permissions: &p})
-		},
+			return changePermission(c, cmd, op(adminclient.Permissions(b.ID, key, p)))
+		}),
 	}
 	rights(cmd, &p)
 	return cmd
 }
 
-func bucketAlias(c *command.CLI, use, op, short string) *cobra.Command {
+func bucketAlias(c *command.CLI, use string, op func(adminv2.AliasChange) bucketOp, short string) *cobra.Command {
 	var local string
 	cmd := &cobra.Command{
 		Use: use + " BUCKET NAME", Short: short, Args: cobra.ExactArgs(2),
 		Long:              short + ". A local alias is visible to one access key only.",
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, nil),
 		Example:           fmt.Sprintf("  hangar bucket %[1]s photos pictures\n  hangar bucket %[1]s photos mine --local phone", use),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			in := adminv2.AliasChange{BucketID: string(b.ID), GlobalAlias: &args[1]}
 			if local != "" {
 				key, err := c.FindKey(cmd, local)
@@ -250,8 +236,8 @@ func bucketAlias(c *command.CLI, use, op, short string) *cobra.Command {
 				}
 				in = adminv2.AliasChange{BucketID: string(b.ID), AccessKeyID: &key, LocalAlias: &args[1]}
 			}
-			return command.ShowPost(c, cmd, op, command.WithAccess(), in, printBucket)
-		},
+			return command.Run(c, cmd, op(in).WithAccess(), printBucket)
+		}),
 	}
 	cmd.Flags().StringVar(&local, "local", "", "only for this key (a local alias)")
 	c.CompleteFlag(cmd, "local", command.KeyNames)
@@ -260,9 +246,9 @@ func bucketAlias(c *command.CLI, use, op, short string) *cobra.Command {
 
 // updateBucket changes settings of a bucket and shows it.
 func updateBucket(c *command.CLI, cmd *cobra.Command, word string, in adminv2.BucketUpdate) error {
-	_, b, err := c.FindBucket(cmd, word)
+	b, err := c.FindBucket(cmd, word)
 	if err != nil {
 		return err
 	}
-	return command.ShowPost(c, cmd, "UpdateBucket", command.WithAccess("id", string(b.ID)), in, printBucket)
+	return command.Run(c, cmd, adminclient.UpdateBucket(in).With("id", string(b.ID)).WithAccess(), printBucket)
 }

@@ -2,13 +2,13 @@ package bucketcmd
 
 import (
 	"fmt"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -69,11 +69,7 @@ func bucketQuotas(c *command.CLI) *cobra.Command {
 stays unchanged.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar bucket set-quotas photos --max-size 10GiB --max-objects 100000\n  hangar bucket set-quotas photos --max-size none",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, _ []string) (err error) {
 			q := adminv2.QuotaUpdate(b.Quotas) // the API sets both at once
 			if size != "" {
 				if q.MaxSize, err = limit(size, terminal.ParseBytes); err != nil {
@@ -85,8 +81,8 @@ stays unchanged.`,
 					return command.UsageError(err)
 				}
 			}
-			return command.ShowPost(c, cmd, "UpdateBucket", command.WithAccess("id", string(b.ID)), adminv2.BucketUpdate{Quotas: &q}, printBucket)
-		},
+			return command.Run(c, cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: &q}).With("id", string(b.ID)).WithAccess(), printBucket)
+		}),
 	}
 	cmd.Flags().StringVar(&size, "max-size", "", "total size of all objects, such as 10GiB, or none")
 	cmd.Flags().StringVar(&objects, "max-objects", "", "number of objects, or none")
@@ -101,13 +97,9 @@ func bucketInspect(c *command.CLI) *cobra.Command {
 		Use: "inspect-object BUCKET KEY", Short: "Show how an object is stored", Args: cobra.ExactArgs(2),
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, nil),
 		Example:           "  hangar bucket inspect-object photos holidays/1.jpg",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			return command.ShowGet(c, cmd, "InspectObject", url.Values{"bucketId": {string(b.ID)}, "key": {args[1]}}, printVersions)
-		},
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
+			return command.Run(c, cmd, adminclient.InspectObject.With("bucketId", string(b.ID)).With("key", args[1]), printVersions)
+		}),
 	}
 }
 
@@ -164,12 +156,12 @@ func bucketCleanup(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return command.UsageError(err)
 			}
-			_, b, err := c.FindBucket(cmd, args[0])
+			b, err := c.FindBucket(cmd, args[0])
 			if err != nil {
 				return err
 			}
 			in := adminv2.OlderThan{BucketID: string(b.ID), OlderThanSecs: new(int64(d / time.Second))}
-			return command.ShowPost(c, cmd, "CleanupIncompleteUploads", nil, in, func(p *terminal.Page, out adminv2.CleanedUp) {
+			return command.Run(c, cmd, adminclient.CleanupIncompleteUploads(in), func(p *terminal.Page, out adminv2.CleanedUp) {
 				p.Line(terminal.Plural(out.UploadsDeleted, "upload"), " dropped")
 			})
 		},

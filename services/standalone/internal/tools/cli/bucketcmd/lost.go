@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -54,7 +54,7 @@ func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err
 	all.Objects = []adminv2.LostObject{}
 	seen := map[string]bool{}
 	for more := true; more; more = all.Next != "" {
-		page, err := command.Fetch[adminv2.LostObjects](c, cmd, "ListLostObjects", url.Values{"after": {all.Next}})
+		page, err := command.Fetch(c, cmd, adminclient.ListLostObjects.With("after", all.Next))
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Searching: %d found\n", len(seen)))
 		}
@@ -100,7 +100,7 @@ func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) e
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	var refusal string
 	for i, o := range lost {
-		result, err := command.Submit[adminv2.PerNode[adminv2.PurgedBlocks]](c, cmd, "PurgeBlocks", url.Values{"node": {o.Node}}, []string{o.BlockHash})
+		result, err := command.Fetch(c, cmd, adminclient.PurgeBlocks([]string{o.BlockHash}).With("node", o.Node))
 		if err == nil && progress.Live() {
 			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -30,12 +29,12 @@ hangar bucket set BUCKET --versioning on`,
 
 // deletedPages runs the callback for each page of deleted objects.
 func deletedPages(c *command.CLI, cmd *cobra.Command, bucket, prefix string, visit func(adminv2.DeletedObjects) error) error {
-	_, b, err := c.FindBucket(cmd, bucket)
+	b, err := c.FindBucket(cmd, bucket)
 	if err != nil {
 		return err
 	}
 	for after := ""; ; {
-		page, err := command.Fetch[adminv2.DeletedObjects](c, cmd, "ListDeletedObjects", url.Values{"bucketId": {string(b.ID)}, "prefix": {prefix}, "after": {after}})
+		page, err := command.Fetch(c, cmd, adminclient.ListDeletedObjects.With("bucketId", string(b.ID)).With("prefix", prefix).With("after", after))
 		if err != nil {
 			return err
 		}
@@ -84,14 +83,10 @@ has that key, restore all deleted objects whose key begins with it; "" selects t
 whole bucket. Existing objects are not changed.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar object restore photos 2026/cat.jpg\n  hangar object restore photos \"\" --deleted-within 2h",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) (err error) {
 			exact := !isPrefix && args[1] != "" && !strings.HasSuffix(args[1], "/")
 			if exact {
-				_, err := c.Get(cmd, "ListObjectVersions", url.Values{"bucketId": {string(b.ID)}, "key": {args[1]}})
+				_, err := c.Call(cmd, adminclient.ListObjectVersions.With("bucketId", string(b.ID)).With("key", args[1]).Request)
 				if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusForbidden) {
 					exact = false // a token may be limited to listing and restoring deleted objects
 				} else if err != nil {
@@ -107,7 +102,7 @@ whole bucket. Existing objects are not changed.`,
 					}
 				}
 				for some := range slices.Chunk(keys, 1000) {
-					done, err := command.Submit[adminv2.Restored](c, cmd, "RestoreObjects", nil, adminv2.Restoration{BucketID: b.ID, Keys: some})
+					done, err := command.Fetch(c, cmd, adminclient.RestoreObjects(adminv2.Restoration{BucketID: b.ID, Keys: some}))
 					if err != nil {
 						return err
 					}
@@ -121,7 +116,7 @@ whole bucket. Existing objects are not changed.`,
 			return c.Print(cmd, restored, func(p *terminal.Page) {
 				p.Line(terminal.Plural(int64(len(restored.Keys)), "object"), " restored.")
 			})
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&isPrefix, "prefix", false, "treat KEY as a prefix even if an object has that key")
 	cmd.Flags().Var(terminal.Span{To: &since}, "deleted-within", "only objects that were deleted within this time, such as 2h")
@@ -136,12 +131,8 @@ object with any S3 client:
 aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Example:           "  hangar object versions photos 2026/cat.jpg",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			return command.ShowGet(c, cmd, "ListObjectVersions", url.Values{"bucketId": {string(b.ID)}, "key": {args[1]}}, func(p *terminal.Page, page adminv2.Versions) {
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
+			return command.Run(c, cmd, adminclient.ListObjectVersions.With("bucketId", string(b.ID)).With("key", args[1]), func(p *terminal.Page, page adminv2.Versions) {
 				t := terminal.NewTable("MODIFIED", "SIZE", "VERSION", "")
 				for _, v := range page.Versions {
 					size, note := terminal.Bytes(v.Size), ""
@@ -160,6 +151,6 @@ aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
 					p.Line("There are more.")
 				}
 			})
-		},
+		}),
 	}
 }

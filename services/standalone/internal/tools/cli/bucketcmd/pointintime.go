@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/internal/pointintime"
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -60,7 +61,7 @@ meanwhile are kept, and so are objects whose history is incomplete for that time
 }
 
 func rewind(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.Rewind) error {
-	_, b, err := c.FindBucket(cmd, bucket)
+	b, err := c.FindBucket(cmd, bucket)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func rewind(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.Rewind
 	in.BucketID, in.DryRun = b.ID, true
 	request := func(after string) (adminv2.PointInTimePage, error) {
 		in.After = after
-		page, err := command.Submit[adminv2.PointInTimePage](c, cmd, "RewindBucket", nil, in)
+		page, err := command.Fetch(c, cmd, adminclient.RewindBucket(in))
 		in.Started = page.Started
 		return page, err
 	}
@@ -118,15 +119,11 @@ Old versions, locks, ACLs, permissions and K2V items are not copied, and of the
 settings only default encryption is. Repeat the command to resume it.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, nil),
 		Example:           "  hangar bucket clone photos test\n  hangar bucket clone photos yesterday --at 1d",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			_, b, err := c.FindBucket(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			in.BucketID, in.Name = b.ID, args[1]
 			request := func(after string) (adminv2.PointInTimePage, error) {
 				in.After = after
-				return command.Submit[adminv2.PointInTimePage](c, cmd, "CloneBucket", nil, in)
+				return command.Fetch(c, cmd, adminclient.CloneBucket(in))
 			}
 			result, err := allPages(cmd, request)
 			next := "Repeat the command to retry the failed objects."
@@ -138,7 +135,7 @@ settings only default encryption is. Repeat the command to resume it.`,
 				return err
 			}
 			return printResult(c, cmd, "Cloned "+args[0]+" to "+in.Name+":", result, next)
-		},
+		}),
 	}
 	cmd.Flags().Var(pastTime{&in.At}, "at", "a time (local unless it has a zone), or a duration before now such as 2h; needs versioning")
 	return cmd

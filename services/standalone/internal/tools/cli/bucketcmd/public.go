@@ -17,7 +17,7 @@ const publicSid = "AnybodyMayRead"
 
 // setPublic applies update together with --public or --private, and verifies the effective access.
 func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, update adminv2.BucketUpdate) error {
-	_, b, err := c.FindBucket(cmd, bucket)
+	b, err := c.FindBucket(cmd, bucket)
 	if err == nil {
 		update.Settings["policy"], err = publicPolicy(b, public)
 	}
@@ -27,7 +27,7 @@ func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, u
 	if err := updateBucket(c, cmd, string(b.ID), update); err != nil {
 		return err
 	}
-	_, b, err = c.FindBucket(cmd, string(b.ID))
+	b, err = c.FindBucket(cmd, string(b.ID))
 	if err == nil && public && (b.Public == nil || !slices.Contains(b.Public.Permissions, "read")) {
 		return errors.New("the policy is saved, but anonymous downloads are not allowed: check the public access block and Deny statements")
 	} else if err == nil && !public && b.Public != nil {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -166,18 +166,14 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 				return err
 			}
 		}
-		update := adminv2.SettingsUpdate{}
-		for name, value := range settings {
-			text, err := json.Marshal(value)
-			if err != nil {
-				return err
-			}
-			update[name] = text
-		}
-		if err := confirmCompliance(c, cmd, update["objectLock"]); err != nil {
+		update, err := adminclient.Settings(settings)
+		if err != nil {
 			return err
 		}
-		return updateBucket(c, cmd, args[0], adminv2.BucketUpdate{Settings: update})
+		if err := confirmCompliance(c, cmd, update.Settings["objectLock"]); err != nil {
+			return err
+		}
+		return updateBucket(c, cmd, args[0], update)
 	}
 	return c.Dangerous(cmd)
 }
@@ -191,7 +187,7 @@ func addHistory(c *command.CLI, cmd *cobra.Command, bucket, length string, setti
 	if err != nil {
 		return command.UsageError(err)
 	}
-	_, b, err := c.FindBucket(cmd, bucket)
+	b, err := c.FindBucket(cmd, bucket)
 	settings["versioning"], settings["lifecycle"] = setting.Enabled, b.Settings.Lifecycle.WithHistory(days)
 	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -23,7 +24,7 @@ hangar health lists the current problems.`,
 		Use: "test", Short: "Make the server send a test message and a heartbeat", Args: cobra.NoArgs,
 		Example: "  hangar alert test",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			results, err := command.Submit[[]adminv2.AlertDelivery](c, cmd, "SendTestAlert", nil, nil)
+			results, err := command.Fetch(c, cmd, adminclient.SendTestAlert)
 			if err != nil {
 				return err
 			}

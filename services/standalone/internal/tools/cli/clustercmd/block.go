@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -20,23 +21,18 @@ func blockCommand(c *command.CLI) *cobra.Command {
 }
 
 func blockErrors(c *command.CLI) *cobra.Command {
-	cmd := &cobra.Command{
+	return runsOnNodes(c, &cobra.Command{
 		Use: "list-errors", Short: "List blocks that failed to resync", Args: cobra.NoArgs,
 		Example: "  hangar block list-errors\n  hangar block list-errors --node 8f3a",
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return getFromNodes(c, cmd, nodes, "ListBlockErrors", func(p *terminal.Page, m adminv2.PerNode[[]adminv2.BlockError]) {
-			t := terminal.NewTable("NODE", "BLOCK", ">OWNERS", ">ERRORS", "LAST TRY", "NEXT TRY", "REASON")
-			for _, id := range succeeded(m) {
-				for _, e := range m.Success[id] {
-					t.Row(command.ShortID(id), e.BlockHash, terminal.Count(e.RefCount), terminal.Bad(terminal.Count(e.ErrorCount)), p.Ago(e.LastTrySecsAgo), p.Ago(-e.NextTryInSecs), e.Message)
-				}
+	}, adminclient.ListBlockErrors, func(p *terminal.Page, m adminv2.PerNode[[]adminv2.BlockError]) {
+		t := terminal.NewTable("NODE", "BLOCK", ">OWNERS", ">ERRORS", "LAST TRY", "NEXT TRY", "REASON")
+		for _, id := range succeeded(m) {
+			for _, e := range m.Success[id] {
+				t.Row(command.ShortID(id), e.BlockHash, terminal.Count(e.RefCount), terminal.Bad(terminal.Count(e.ErrorCount)), p.Ago(e.LastTrySecsAgo), p.Ago(-e.NextTryInSecs), e.Message)
 			}
-			p.List(t, "No block has errors")
-		})
-	}
-	return cmd
+		}
+		p.List(t, "No block has errors")
+	})
 }
 
 func blockShow(c *command.CLI) *cobra.Command {
@@ -46,7 +42,7 @@ func blockShow(c *command.CLI) *cobra.Command {
 	}
 	nodes := onNodes(c, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return postToNodes(c, cmd, nodes, "GetBlockInfo", adminv2.WhichBlock{BlockHash: &args[0]}, printBlock)
+		return callNodes(c, cmd, nodes, adminclient.GetBlockInfo(adminv2.WhichBlock{BlockHash: &args[0]}), printBlock)
 	}
 	return cmd
 }
@@ -90,7 +86,7 @@ func blockRetry(c *command.CLI) *cobra.Command {
 		if all == (len(args) > 0) {
 			return command.UsageError(fmt.Errorf("specify block hashes, or --all"))
 		}
-		return postToNodes(c, cmd, nodes, "RetryBlockResync", adminv2.RetryBlocks{All: all, BlockHashes: args}, func(p *terminal.Page, m adminv2.PerNode[adminv2.RetriedBlocks]) {
+		return callNodes(c, cmd, nodes, adminclient.RetryBlockResync(adminv2.RetryBlocks{All: all, BlockHashes: args}), func(p *terminal.Page, m adminv2.PerNode[adminv2.RetriedBlocks]) {
 			for _, id := range succeeded(m) {
 				p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(m.Success[id].Count, "block"), " queued for retry")
 			}
@@ -111,7 +107,7 @@ The rest of their data is deleted too.`,
 		if err := c.Confirm(cmd, fmt.Sprintf("Delete all objects that reference the given %s?", terminal.Plural(int64(len(args)), "block"))); err != nil {
 			return err
 		}
-		return postToNodes(c, cmd, nodes, "PurgeBlocks", args, func(p *terminal.Page, m adminv2.PerNode[adminv2.PurgedBlocks]) {
+		return callNodes(c, cmd, nodes, adminclient.PurgeBlocks(args), func(p *terminal.Page, m adminv2.PerNode[adminv2.PurgedBlocks]) {
 			for _, id := range succeeded(m) {
 				x := m.Success[id]
 				p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(x.BlocksPurged, "block"), " purged, ", terminal.Plural(x.ObjectsDeleted, "object"), " and ", terminal.Plural(x.UploadsDeleted, "upload"), " deleted")

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // maxCapacityRatio is the largest ratio of assigned capacity to disk size that needs no
@@ -19,7 +19,7 @@ const maxCapacityRatio = 3
 // terminal, confirmCapacity only warns, because scripts may assign capacity before the disks are
 // installed.
 func confirmCapacity(c *command.CLI, cmd *cobra.Command, id string, capacity int64) error {
-	s, err := command.Fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 	if err != nil {
 		return err
 	}

@@ -133,7 +133,7 @@ func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (a admincli
 
 // fetchLayout reads the layout into l.
 func fetchLayout(c *command.CLI, cmd *cobra.Command, l *adminv2.ClusterLayout) (adminclient.Answer, error) {
-	a, err := c.Get(cmd, "GetClusterLayout", nil)
+	a, err := c.Call(cmd, adminclient.GetClusterLayout.Request)
 	if err == nil {
 		err = a.Decode(l)
 	}
@@ -161,15 +161,13 @@ func layoutHistory(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "history", Short: "Show recent layout versions", Args: cobra.NoArgs,
 		Example: "  hangar layout history",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "GetClusterLayoutHistory", nil, func(p *terminal.Page, h adminv2.LayoutHistory) {
-				t := terminal.NewTable(">VERSION", "APPLIED", ">NODES", "STATE")
-				for _, v := range h.Versions {
-					t.Row(v.Version, p.Since(v.AppliedAt), v.StorageNodes, string(v.Outcome))
-				}
-				p.Table(t)
-			})
-		},
+		RunE: command.Runs(c, adminclient.GetClusterLayoutHistory, func(p *terminal.Page, h adminv2.LayoutHistory) {
+			t := terminal.NewTable(">VERSION", "APPLIED", ">NODES", "STATE")
+			for _, v := range h.Versions {
+				t.Row(v.Version, p.Since(v.AppliedAt), v.StorageNodes, string(v.Outcome))
+			}
+			p.Table(t)
+		}),
 	}
 }
 
@@ -181,7 +179,7 @@ func changeVersion(c *command.CLI, cmd *cobra.Command, version uint64) (uint64, 
 	if cmd.Flags().Changed("version") {
 		return version, nil
 	}
-	l, err := command.Fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return 0, err
 	}
@@ -207,7 +205,7 @@ the nodes, or abort the change.`,
 			if err := c.Confirm(cmd, "Treat the offline nodes that block the change as dead?"); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "ClusterLayoutSkipDeadNodes", nil, adminv2.SkipOrder{AtVersion: at(version)}, func(p *terminal.Page, out adminv2.SkippedNodes) {
+			return command.Run(c, cmd, adminclient.ClusterLayoutSkipDeadNodes(adminv2.SkipOrder{AtVersion: at(version)}), func(p *terminal.Page, out adminv2.SkippedNodes) {
 				if len(out.AckUpdated) == 0 {
 					p.Line("No node that the change needs is down")
 				}
@@ -233,7 +231,7 @@ restored. A service that has already finished moving its data keeps its new layo
 			if err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "AbortClusterLayoutChange", nil, at(version), printLayout)
+			return command.Run(c, cmd, adminclient.AbortClusterLayoutChange(at(version)), printLayout)
 		},
 	}
 	cmd.Flags().Uint64Var(&version, "version", 0, "layout version of the running change (default: the current one)")

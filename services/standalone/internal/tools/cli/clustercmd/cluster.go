@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -73,22 +74,20 @@ func statusCommand(c *command.CLI) *cobra.Command {
 		Long: `Show the nodes of the cluster. For joined machines, show one row per machine, and
 which machines may fail without an outage. With --disks, show the same for each disk.`,
 		Example: "  hangar status\n  hangar status --verbose\n  hangar --data /var/lib/hangar status\n  hangar --endpoint http://10.0.0.1:3903 status --json",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "GetClusterStatus", nil, func(p *terminal.Page, s adminv2.ClusterStatus) {
-				if s.Disks != nil {
-					printDisks(p, s.Disks)
-					p.Line()
-				}
-				switch {
-				case s.Overview != nil && !verbose:
-					printMachines(p, s)
-				case s.Disks != nil && !verbose:
-					printNotes(p, s)
-				default:
-					printStatus(p, s)
-				}
-			})
-		},
+		RunE: command.Runs(c, adminclient.GetClusterStatus, func(p *terminal.Page, s adminv2.ClusterStatus) {
+			if s.Disks != nil {
+				printDisks(p, s.Disks)
+				p.Line()
+			}
+			switch {
+			case s.Overview != nil && !verbose:
+				printMachines(p, s)
+			case s.Disks != nil && !verbose:
+				printNotes(p, s)
+			default:
+				printStatus(p, s)
+			}
+		}),
 	}
 	cmd.Flags().BoolVar(&verbose, "verbose", false, "show every node, with process ids and connections")
 	return cmd
@@ -185,47 +184,35 @@ func nodeList(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all nodes with their addresses and versions", Args: cobra.NoArgs,
 		Example: "  hangar node list",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "GetClusterStatus", nil, func(p *terminal.Page, s adminv2.ClusterStatus) {
-				t := terminal.NewTable("ID", "SERVICE", "STATE", "VERSION", "ADDRESS", "K2V ADDRESS", "HOST")
-				for _, n := range s.Nodes {
-					t.Row(command.FullID(n.ID), n.Service, nodeState(p, n), cmp.Or(n.Version, text(n.GarageVersion)), text(n.Addr), n.K2VAddr, text(n.Hostname))
-				}
-				p.Table(t)
-			})
-		},
+		RunE: command.Runs(c, adminclient.GetClusterStatus, func(p *terminal.Page, s adminv2.ClusterStatus) {
+			t := terminal.NewTable("ID", "SERVICE", "STATE", "VERSION", "ADDRESS", "K2V ADDRESS", "HOST")
+			for _, n := range s.Nodes {
+				t.Row(command.FullID(n.ID), n.Service, nodeState(p, n), cmp.Or(n.Version, text(n.GarageVersion)), text(n.Addr), n.K2VAddr, text(n.Hostname))
+			}
+			p.Table(t)
+		}),
 	}
 }
 
 func nodeInfo(c *command.CLI) *cobra.Command {
-	cmd := &cobra.Command{
+	return runsOnNodes(c, &cobra.Command{
 		Use: "info", Short: "Show versions and hosts of nodes", Args: cobra.NoArgs,
 		Example: "  hangar node info\n  hangar node info --node 8f3a",
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return getFromNodes(c, cmd, nodes, "GetNodeInfo", func(p *terminal.Page, m adminv2.PerNode[adminv2.NodeInfo]) {
-			t := terminal.NewTable("ID", "SERVICE", "VERSION", "STORE", "HOST")
-			for _, id := range succeeded(m) {
-				n := m.Success[id]
-				t.Row(command.FullID(id), n.Service, cmp.Or(n.Version, n.GarageVersion), n.DBEngine, text(n.Hostname))
-			}
-			p.Table(t)
-		})
-	}
-	return cmd
+	}, adminclient.GetNodeInfo, func(p *terminal.Page, m adminv2.PerNode[adminv2.NodeInfo]) {
+		t := terminal.NewTable("ID", "SERVICE", "VERSION", "STORE", "HOST")
+		for _, id := range succeeded(m) {
+			n := m.Success[id]
+			t.Row(command.FullID(id), n.Service, cmp.Or(n.Version, n.GarageVersion), n.DBEngine, text(n.Hostname))
+		}
+		p.Table(t)
+	})
 }
 
 func nodeStatistics(c *command.CLI) *cobra.Command {
-	cmd := &cobra.Command{
+	return runsOnNodes(c, &cobra.Command{
 		Use: "statistics", Short: "Show the data and the queues of nodes", Args: cobra.NoArgs,
 		Example: "  hangar node statistics\n  hangar node statistics --node 8f3a",
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return getFromNodes(c, cmd, nodes, "GetNodeStatistics", printFigures)
-	}
-	return cmd
+	}, adminclient.GetNodeStatistics, printFigures)
 }
 
 func printFigures(p *terminal.Page, m adminv2.PerNode[adminv2.NodeStatistics]) {
@@ -271,9 +258,7 @@ func statsCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "stats", GroupID: "cluster", Short: "Show the usage and free space of the cluster", Args: cobra.NoArgs,
 		Example: "  hangar stats\n  hangar stats --json",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "GetClusterStatistics", nil, printClusterStatistics)
-		},
+		RunE:    command.Runs(c, adminclient.GetClusterStatistics, printClusterStatistics),
 	}
 }
 

@@ -5,6 +5,7 @@ package clustercmd
 import (
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 )
 
@@ -18,13 +19,8 @@ func Commands(c *command.CLI) []*cobra.Command {
 
 // MetaSnapshotCommand returns hangar meta snapshot.
 func MetaSnapshotCommand(c *command.CLI) *cobra.Command {
-	snapshot := &cobra.Command{
+	return runsOnNodes(c, &cobra.Command{
 		Use: "snapshot", Short: "Create a metadata snapshot on each node", Args: cobra.NoArgs,
 		Example: "  hangar meta snapshot --all\n  hangar meta snapshot --node 8f3a",
-	}
-	nodes := onNodes(c, snapshot)
-	snapshot.RunE = func(cmd *cobra.Command, _ []string) error {
-		return postToNodes(c, cmd, nodes, "CreateMetadataSnapshot", nil, done[any]("snapshot created"))
-	}
-	return snapshot
+	}, adminclient.CreateMetadataSnapshot, done[*struct{}]("snapshot created"))
 }

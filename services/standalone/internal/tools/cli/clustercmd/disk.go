@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -72,7 +73,7 @@ func updateDisks(c *command.CLI, cmd *cobra.Command, change adminv2.DiskUpdate) 
 	const maxBlocked = 10 * time.Second // a new server first has to raise its feature level
 	for unblocked := time.Now(); err == nil; change = (adminv2.DiskUpdate{}) {
 		var state adminv2.DiskUpdateState
-		switch state, err = command.Submit[adminv2.DiskUpdateState](c, cmd, "UpdateDisks", nil, change); {
+		switch state, err = command.Fetch(c, cmd, adminclient.UpdateDisks(change)); {
 		case err != nil:
 		case state.Done:
 			return c.Print(cmd, state, func(p *terminal.Page) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -31,7 +32,7 @@ it serves requests, as a container health check needs.`,
 			if len(args) > 0 {
 				return process.AskHealth(cmd.Context(), args[0])
 			}
-			a, err := c.Get(cmd, "GetClusterHealth", nil)
+			a, err := c.Call(cmd, adminclient.GetClusterHealth.Request)
 			if err != nil {
 				return err
 			}

@@ -53,7 +53,7 @@ func layoutShow(c *command.CLI) *cobra.Command {
 			if staged {
 				return showPreview(c, cmd, 0)
 			}
-			return command.ShowGet(c, cmd, "GetClusterLayout", nil, printLayout)
+			return command.Run(c, cmd, adminclient.GetClusterLayout, printLayout)
 		},
 	}
 	cmd.Flags().BoolVar(&staged, "staged", false, "preview the staged changes")
@@ -93,7 +93,7 @@ func layoutRemove(c *command.CLI) *cobra.Command {
 }
 
 func stageLayout(c *command.CLI, cmd *cobra.Command, in adminv2.LayoutUpdate) error {
-	return command.ShowPost(c, cmd, "UpdateClusterLayout", nil, in, printLayout)
+	return command.Run(c, cmd, adminclient.UpdateClusterLayout(in), printLayout)
 }
 
 func layoutAssign(c *command.CLI) *cobra.Command {
@@ -138,7 +138,7 @@ func layoutAssign(c *command.CLI) *cobra.Command {
 
 // zoneOf returns the zone of a node's role, or else the zone that the node reports.
 func zoneOf(c *command.CLI, cmd *cobra.Command, id string) (string, error) {
-	s, err := command.Fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 	if err != nil {
 		return "", err
 	}
@@ -204,7 +204,7 @@ func fetchPreview(c *command.CLI, cmd *cobra.Command, mbit float64) (a adminclie
 	if mbit > 0 {
 		query.Set("mbit", strconv.FormatFloat(mbit, 'f', -1, 64))
 	}
-	if a, err = c.Post(cmd, "PreviewClusterLayoutChanges", query, map[string]any{}); err == nil {
+	if a, err = c.Call(cmd, adminclient.PreviewClusterLayoutChanges.WithQuery(query).Request); err == nil {
 		err = a.Decode(&p)
 	}
 	if err == nil && p.Error != "" {
@@ -215,7 +215,7 @@ func fetchPreview(c *command.CLI, cmd *cobra.Command, mbit float64) (a adminclie
 
 // needStaged returns an error if no layout change is staged.
 func needStaged(c *command.CLI, cmd *cobra.Command) error {
-	l, err := command.Fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func applyLayout(c *command.CLI, cmd *cobra.Command, version uint64, wait bool) 
 	if _, err := awaitControlHosts(c, cmd); err != nil && !errors.Is(err, errControlPending) {
 		return err
 	}
-	a, err := c.Post(cmd, "ApplyClusterLayout", nil, at(version))
+	a, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request)
 	if err != nil {
 		return err
 	}
@@ -291,9 +291,7 @@ func layoutRevert(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "revert", Short: "Discard the staged changes", Args: cobra.NoArgs,
 		Example: "  hangar layout revert",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowPost(c, cmd, "RevertClusterLayout", nil, map[string]any{}, printLayout)
-		},
+		RunE:    command.Runs(c, adminclient.RevertClusterLayout, printLayout),
 	}
 }
 

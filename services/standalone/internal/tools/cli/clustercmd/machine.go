@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -32,15 +32,13 @@ func machineListCommand(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the machines and their roles", Args: cobra.NoArgs,
 		Example: "  hangar machine list",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "ListMachines", nil, func(p *terminal.Page, l adminv2.Machines) {
-				t := terminal.NewTable("NAME", "ZONE", "ID", "STATE", "STORES")
-				for _, m := range l.Machines {
-					t.Row(m.Name, zoneLabel(m), command.ShortID(m.ID), machineState(m), machineDuties(m))
-				}
-				p.Table(t)
-			})
-		},
+		RunE: command.Runs(c, adminclient.ListMachines, func(p *terminal.Page, l adminv2.Machines) {
+			t := terminal.NewTable("NAME", "ZONE", "ID", "STATE", "STORES")
+			for _, m := range l.Machines {
+				t.Row(m.Name, zoneLabel(m), command.ShortID(m.ID), machineState(m), machineDuties(m))
+			}
+			p.Table(t)
+		}),
 	}
 }
 
@@ -97,7 +95,7 @@ Staged layout changes are applied in the same step.`,
 			if giveUp && !lost {
 				return command.UsageError(errors.New("--give-up requires --lost"))
 			}
-			l, err := command.Fetch[adminv2.Machines](c, cmd, "ListMachines", url.Values{"machine": {args[0]}})
+			l, err := command.Fetch(c, cmd, adminclient.ListMachines.With("machine", args[0]))
 			if err != nil {
 				return err
 			}
@@ -122,7 +120,7 @@ Staged layout changes are applied in the same step.`,
 
 // machineNames returns shell completions for the names of the other machines.
 func machineNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err error) {
-	l, err := command.Fetch[adminv2.Machines](c, cmd, "ListMachines", nil)
+	l, err := command.Fetch(c, cmd, adminclient.ListMachines)
 	for _, m := range l.Machines {
 		if !m.Here {
 			out = append(out, cobra.CompletionWithDesc(m.Name, "in zone "+m.Zone))
@@ -148,10 +146,10 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 			err = c.Confirm(cmd, question)
 		}
 		if err != nil { // undo the staged removal
-			_, failed := c.Post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Roles: back})
+			_, failed := c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: back}).Request)
 			return errors.Join(err, failed)
 		}
-		if _, err := c.Post(cmd, "ApplyClusterLayout", nil, at(version)); err != nil {
+		if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request); err != nil {
 			return err
 		}
 		if _, err := awaitLayout(c, cmd, version); err != nil {
@@ -161,7 +159,7 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 		return err
 	}
 	for m.Needed = true; m.Needed; { // wait until the cluster no longer needs the machine
-		l, err := command.Fetch[adminv2.Machines](c, cmd, "ListMachines", url.Values{"machine": {m.ID}})
+		l, err := command.Fetch(c, cmd, adminclient.ListMachines.With("machine", m.ID))
 		if err != nil {
 			return err
 		}
@@ -171,7 +169,7 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 			}
 		}
 	}
-	return command.ShowPost(c, cmd, "RemoveMachine", nil, adminv2.MachineRemoval{Machine: m.ID}, func(p *terminal.Page, r adminv2.RemovedMachine) {
+	return command.Run(c, cmd, adminclient.RemoveMachine(adminv2.MachineRemoval{Machine: m.ID}), func(p *terminal.Page, r adminv2.RemovedMachine) {
 		p.Line(m.Name, " is no longer needed: ", terminal.Good("it may be switched off and erased"), ".")
 		printUnreached(p, r)
 	})
@@ -181,7 +179,7 @@ func removeMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) error 
 // current roles, with which the caller can undo the staged removal. The result is empty if there is
 // no data to move.
 func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back []adminv2.RoleChange, err error) {
-	l, err := command.Fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +195,7 @@ func stageRemoval(c *command.CLI, cmd *cobra.Command, m adminv2.Machine) (back [
 	if len(out) == 0 {
 		return nil, nil
 	}
-	_, err = c.Post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Roles: out})
+	_, err = c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Roles: out}).Request)
 	return back, err
 }
 
@@ -233,11 +231,7 @@ func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, gi
 		return err
 	}
 	order := adminv2.MachineRemoval{Machine: m.ID, Lost: true, GiveUp: giveUp}
-	a, err := c.Post(cmd, "RemoveMachine", nil, order)
-	if err != nil {
-		return err
-	}
-	err = command.Show(c, cmd, a, func(p *terminal.Page, r adminv2.RemovedMachine) {
+	err := command.Run(c, cmd, adminclient.RemoveMachine(order), func(p *terminal.Page, r adminv2.RemovedMachine) {
 		p.Line(m.Name, " is ", terminal.Good("locked out"), ".")
 		printUnreached(p, r)
 	})
@@ -271,11 +265,11 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 	if err := c.Confirm(cmd, question); err != nil {
 		return err
 	}
-	if _, err := c.Post(cmd, "ApplyClusterLayout", nil, at(version)); err != nil {
+	if _, err := c.Call(cmd, adminclient.ApplyClusterLayout(at(version)).Request); err != nil {
 		return err
 	}
 	// Repeating the removal stops the new layout change from waiting for the machine.
-	if _, err := c.Post(cmd, "RemoveMachine", nil, order); err != nil {
+	if _, err := c.Call(cmd, adminclient.RemoveMachine(order).Request); err != nil {
 		return err
 	}
 	if c.JSON() {
@@ -289,11 +283,11 @@ func replaceMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, order
 // left. A replication factor of 2 needs both machines, so the store would be unavailable until
 // another machine joins.
 func stageSingleCopy(c *command.CLI, cmd *cobra.Command) (staged bool, err error) {
-	s, err := command.Fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 	if err != nil || s.Overview == nil {
 		return false, err
 	}
-	l, err := command.Fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return false, err
 	}
@@ -302,7 +296,7 @@ func stageSingleCopy(c *command.CLI, cmd *cobra.Command) (staged bool, err error
 		return false, nil
 	}
 	parameters := adminv2.LayoutParameters{Copies: 1, ZoneRedundancy: new(adminv2.ZoneRedundancy(0))}
-	_, err = c.Post(cmd, "UpdateClusterLayout", nil, adminv2.LayoutUpdate{Parameters: &parameters})
+	_, err = c.Call(cmd, adminclient.UpdateClusterLayout(adminv2.LayoutUpdate{Parameters: &parameters}).Request)
 	return err == nil, err
 }
 

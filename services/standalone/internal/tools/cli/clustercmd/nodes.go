@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -19,23 +18,13 @@ import (
 // succeeded returns the sorted ids of the nodes on which an operation succeeded.
 func succeeded[T any](m adminv2.PerNode[T]) []string { return slices.Sorted(maps.Keys(m.Success)) }
 
-// getFromNodes calls an operation with GET on the selected nodes, and prints the response.
-func getFromNodes[T any](c *command.CLI, cmd *cobra.Command, nodes nodeQuery, op string, print func(*terminal.Page, adminv2.PerNode[T])) error {
-	return callNodes(c, cmd, nodes, adminclient.Request{Method: http.MethodGet, Operation: op}, print)
-}
-
-// postToNodes calls an operation with POST on the selected nodes, and prints the response.
-func postToNodes[T any](c *command.CLI, cmd *cobra.Command, nodes nodeQuery, op string, in any, print func(*terminal.Page, adminv2.PerNode[T])) error {
-	return callNodes(c, cmd, nodes, adminclient.Request{Method: http.MethodPost, Operation: op, Body: in}, print)
-}
-
 // callNodes sends a request to the selected nodes, prints the response, and returns an error if any
 // node failed.
-func callNodes[T any](c *command.CLI, cmd *cobra.Command, nodes nodeQuery, r adminclient.Request, print func(*terminal.Page, adminv2.PerNode[T])) (err error) {
-	if r.Query, err = nodes(); err != nil {
+func callNodes[T any](c *command.CLI, cmd *cobra.Command, nodes nodeQuery, op adminclient.Op[adminv2.PerNode[T]], print func(*terminal.Page, adminv2.PerNode[T])) (err error) {
+	if op.Query, err = nodes(); err != nil {
 		return err
 	}
-	a, err := c.Call(cmd, r)
+	a, err := c.Call(cmd, op.Request)
 	if err != nil {
 		return err
 	}
@@ -108,9 +97,16 @@ func queryFor(c *command.CLI, cmd *cobra.Command, prefix string) (url.Values, er
 }
 
 func nodeNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err error) {
-	s, err := command.Fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 	for _, n := range s.Nodes {
 		out = append(out, cobra.CompletionWithDesc(command.ShortID(n.ID), n.Service+" on "+text(n.Hostname)))
 	}
 	return out, err
+}
+
+// runsOnNodes completes a command that sends a fixed request to the nodes that its flags select.
+func runsOnNodes[T any](c *command.CLI, cmd *cobra.Command, op adminclient.Op[adminv2.PerNode[T]], print func(*terminal.Page, adminv2.PerNode[T])) *cobra.Command {
+	nodes := onNodes(c, cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return callNodes(c, cmd, nodes, op, print) }
+	return cmd
 }

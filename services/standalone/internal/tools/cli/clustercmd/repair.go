@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -95,7 +96,7 @@ func repairOf(c *command.CLI, use, short string, kind adminv2.RepairType) *cobra
 				return err
 			}
 		}
-		failed := postToNodes(c, cmd, nodes, "LaunchRepairOperation", adminv2.RepairOrder{RepairType: &kind}, done[any]("ordered"))
+		failed := callNodes(c, cmd, nodes, adminclient.LaunchRepairOperation(adminv2.RepairOrder{RepairType: &kind}), done[*struct{}]("ordered"))
 		if e, ok := errors.AsType[*command.Error](failed); !*wait || failed != nil && (!ok || e.Code != command.ExitPartial) {
 			return failed
 		}
@@ -125,7 +126,7 @@ func atWork(c *command.CLI, cmd *cobra.Command, nodes nodeQuery) (busy map[worke
 	if err != nil {
 		return nil, nil, err
 	}
-	m, err := command.Submit[adminv2.PerNode[[]adminv2.WorkerInfo]](c, cmd, "ListWorkers", q, adminv2.WhichWorkers{})
+	m, err := command.Fetch(c, cmd, adminclient.ListWorkers(adminv2.WhichWorkers{}).WithQuery(q))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -24,7 +25,7 @@ before the loss may reappear. If the lost nodes return, undo this with hangar la
 config --consistency consistent.`,
 		Example: "  hangar layout rescue\n  hangar backup /mnt/usb --new",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			h, err := command.Fetch[adminv2.ClusterHealth](c, cmd, "GetClusterHealth", nil)
+			h, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
 			if err != nil {
 				return err
 			}
@@ -41,17 +42,17 @@ config --consistency consistent.`,
 }
 
 func rescueLayout(c *command.CLI, cmd *cobra.Command) error {
-	l, err := command.Fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return err
 	}
 	if l.Change != nil {
-		if _, err := c.Post(cmd, "AbortClusterLayoutChange", nil, at(l.Change.Version)); err != nil {
+		if _, err := c.Call(cmd, adminclient.AbortClusterLayoutChange(at(l.Change.Version)).Request); err != nil {
 			return err
 		}
 	}
 	in := adminv2.LayoutUpdate{Parameters: &adminv2.LayoutParameters{Consistency: catalog.Degraded}}
-	return command.ShowPost(c, cmd, "UpdateClusterLayout", nil, in, func(p *terminal.Page, _ adminv2.ClusterLayout) {
+	return command.Run(c, cmd, adminclient.UpdateClusterLayout(in), func(p *terminal.Page, _ adminv2.ClusterLayout) {
 		p.Line("All data with a surviving replica is readable again. Writes remain unavailable.")
 		p.Line("Now copy it to a new server or cluster:")
 		p.Line()

@@ -83,7 +83,7 @@ func awaitControlHosts(c *command.CLI, cmd *cobra.Command) (*adminv2.Overview, e
 	ctx, cancel := context.WithTimeout(cmd.Context(), controlWait)
 	defer cancel()
 	for said := false; ; said = true {
-		s, err := command.Fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
+		s, err := command.Fetch(c, cmd, adminclient.GetClusterStatus)
 		if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Refused() {
 			return nil, nil // the token may be limited to layout operations
 		}

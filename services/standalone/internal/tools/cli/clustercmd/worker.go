@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -49,7 +50,7 @@ func workerList(c *command.CLI) *cobra.Command {
 	cmd.Flags().BoolVar(&busy, "busy", false, "only busy workers")
 	cmd.Flags().BoolVar(&failing, "errors", false, "only workers with errors")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return postToNodes(c, cmd, nodes, "ListWorkers", adminv2.WhichWorkers{BusyOnly: busy, ErrorOnly: failing}, printWorkers)
+		return callNodes(c, cmd, nodes, adminclient.ListWorkers(adminv2.WhichWorkers{BusyOnly: busy, ErrorOnly: failing}), printWorkers)
 	}
 	return cmd
 }
@@ -109,7 +110,7 @@ func workerShow(c *command.CLI) *cobra.Command {
 				return command.UsageError(fmt.Errorf("worker %q: want its number, see hangar worker list", args[0]))
 			}
 			nodes := func() (url.Values, error) { return queryFor(c, cmd, node) }
-			return postToNodes(c, cmd, nodes, "GetWorkerInfo", adminv2.WhichWorker{ID: &number}, printWorker)
+			return callNodes(c, cmd, nodes, adminclient.GetWorkerInfo(adminv2.WhichWorker{ID: &number}), printWorker)
 		},
 	}
 	cmd.Flags().StringVar(&node, "node", "", "the node's id or a prefix of it")
@@ -156,7 +157,7 @@ func workerGet(c *command.CLI) *cobra.Command {
 		if len(args) > 0 {
 			in.Variable = &args[0]
 		}
-		return postToNodes(c, cmd, nodes, "GetWorkerVariable", in, func(p *terminal.Page, m adminv2.PerNode[map[string]string]) {
+		return callNodes(c, cmd, nodes, adminclient.GetWorkerVariable(in), func(p *terminal.Page, m adminv2.PerNode[map[string]string]) {
 			t := terminal.NewTable("NODE", "VARIABLE", "VALUE")
 			for _, id := range succeeded(m) {
 				for _, name := range slices.Sorted(maps.Keys(m.Success[id])) {
@@ -181,13 +182,13 @@ such as 7d, or off.`,
 	}
 	nodes := onNodes(c, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return postToNodes(c, cmd, nodes, "SetWorkerVariable", adminv2.VariableChange{Variable: &args[0], Value: &args[1]}, done[any](args[0]+" is "+args[1]))
+		return callNodes(c, cmd, nodes, adminclient.SetWorkerVariable(adminv2.VariableChange{Variable: &args[0], Value: &args[1]}), done[adminv2.Variable](args[0]+" is "+args[1]))
 	}
 	return cmd
 }
 
 func variableNames(c *command.CLI, cmd *cobra.Command) ([]cobra.Completion, error) {
-	m, err := command.Submit[adminv2.PerNode[map[string]string]](c, cmd, "GetWorkerVariable", url.Values{"node": {"*"}}, struct{}{})
+	m, err := command.Fetch(c, cmd, adminclient.GetWorkerVariable(adminv2.WhichVariable{}).With("node", "*"))
 	if err != nil {
 		return nil, err
 	}

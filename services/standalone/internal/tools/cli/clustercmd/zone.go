@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -37,7 +38,7 @@ you pass --send or --receive. --hours sets another rate for some hours of the da
 which may be 0 or off.`,
 		Example: "  hangar zone limit attic 5Mbit --hours 01-06=40Mbit\n  hangar zone limit attic 50Mbit --receive\n  hangar zone limit attic off\n  hangar zone limit",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.Get(cmd, "GetClusterStatus", nil)
+			a, err := c.Call(cmd, adminclient.GetClusterStatus.Request)
 			if err != nil {
 				return err
 			}
@@ -58,7 +59,7 @@ which may be 0 or off.`,
 			if limit.TimeZone = cmp.Or(timeZone, limit.TimeZone); limit.TimeZone == "" && len(hours) > 0 {
 				limit.TimeZone = allowance.LocalZone()
 			}
-			return command.ShowPost(c, cmd, "SetZoneLimit", nil, limit, func(p *terminal.Page, s adminv2.ClusterStatus) { printLimits(p, s.ZoneLimits, args[0]) })
+			return command.Run(c, cmd, adminclient.SetZoneLimit(limit), func(p *terminal.Page, s adminv2.ZoneLimits) { printLimits(p, s.ZoneLimits, args[0]) })
 		},
 	}
 	cmd.Flags().StringArrayVar(&hours, "hours", nil, "another rate for some hours of the day, such as 01-06=40Mbit (repeatable)")

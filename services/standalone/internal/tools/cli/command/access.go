@@ -1,7 +1,6 @@
 package command
 
 import (
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -9,16 +8,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
-
-// WithAccess returns a query that asks for effective access. The arguments are further names and
-// values, in turn. Servers before 1.1 omit the access.
-func WithAccess(pairs ...string) url.Values {
-	q := url.Values{"access": {"true"}}
-	for i := 0; i < len(pairs); i += 2 {
-		q.Set(pairs[i], pairs[i+1])
-	}
-	return q
-}
 
 // AccessTable returns a table with a row for each grant.
 func AccessTable(all []adminv2.PrincipalAccess) *terminal.Table {

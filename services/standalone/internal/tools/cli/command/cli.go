@@ -5,8 +5,6 @@ package command
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 	"os"
 	"time"
 
@@ -67,28 +65,9 @@ func (c *CLI) Call(cmd *cobra.Command, r adminclient.Request) (adminclient.Answe
 	return a, err
 }
 
-// Get calls an operation with GET.
-func (c *CLI) Get(cmd *cobra.Command, op string, query url.Values) (adminclient.Answer, error) {
-	return c.Call(cmd, adminclient.Request{Method: http.MethodGet, Operation: op, Query: query})
-}
-
-// Post calls an operation with POST.
-func (c *CLI) Post(cmd *cobra.Command, op string, query url.Values, in any) (adminclient.Answer, error) {
-	return c.Call(cmd, adminclient.Request{Method: http.MethodPost, Operation: op, Query: query, Body: in})
-}
-
-// Fetch calls an operation with GET and decodes the response.
-func Fetch[T any](c *CLI, cmd *cobra.Command, op string, query url.Values) (v T, err error) {
-	a, err := c.Get(cmd, op, query)
-	if err != nil {
-		return v, err
-	}
-	return v, a.Decode(&v)
-}
-
-// Submit calls an operation with POST and decodes the response.
-func Submit[T any](c *CLI, cmd *cobra.Command, op string, query url.Values, in any) (v T, err error) {
-	a, err := c.Post(cmd, op, query, in)
+// Fetch calls an operation and decodes the response.
+func Fetch[T any](c *CLI, cmd *cobra.Command, op adminclient.Op[T]) (v T, err error) {
+	a, err := c.Call(cmd, op.Request)
 	if err == nil {
 		err = a.Decode(&v)
 	}
@@ -117,28 +96,26 @@ func Show[T any](c *CLI, cmd *cobra.Command, a adminclient.Answer, print func(*t
 	return p.Flush()
 }
 
-// ShowGet calls an operation with GET, and prints the response as Show does.
-func ShowGet[T any](c *CLI, cmd *cobra.Command, op string, query url.Values, print func(*terminal.Page, T)) error {
-	a, err := c.Get(cmd, op, query)
+// Run calls an operation, and prints the response as Show does.
+func Run[T any](c *CLI, cmd *cobra.Command, op adminclient.Op[T], print func(*terminal.Page, T)) error {
+	a, err := c.Call(cmd, op.Request)
 	if err != nil {
 		return err
 	}
 	return Show(c, cmd, a, print)
 }
 
-// ShowPost calls an operation with POST, and prints the response as Show does.
-func ShowPost[T any](c *CLI, cmd *cobra.Command, op string, query url.Values, in any, print func(*terminal.Page, T)) error {
-	a, err := c.Post(cmd, op, query, in)
-	if err != nil {
-		return err
-	}
-	return Show(c, cmd, a, print)
+// Report is Run for an operation that returns no data. It prints the given text on success.
+func Report[T any](c *CLI, cmd *cobra.Command, op adminclient.Op[T], text string) error {
+	return Run(c, cmd, op, func(p *terminal.Page, _ T) { p.Line(text) })
 }
 
-// Message returns a callback for Show that prints the given text, for an operation that returns no
-// data.
-func Message(text string) func(*terminal.Page, any) {
-	return func(p *terminal.Page, _ any) { p.Line(text) }
+// Action is the RunE of a command.
+type Action = func(cmd *cobra.Command, args []string) error
+
+// Runs returns the action of a command that only calls Run with a fixed request.
+func Runs[T any](c *CLI, op adminclient.Op[T], print func(*terminal.Page, T)) Action {
+	return func(cmd *cobra.Command, _ []string) error { return Run(c, cmd, op, print) }
 }
 
 // Print writes v as JSON if --json is set, and otherwise runs the callback to print text.

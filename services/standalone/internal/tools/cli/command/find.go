@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -64,12 +63,24 @@ func pick(all []named, word string, least int, kind, see string) (string, error)
 	return "", MissingError("there is no %s %q: see %s", kind, word, see)
 }
 
+// On returns an action that first resolves the command's first argument, for example with
+// CLI.FindBucket.
+func On[T any](find func(*cobra.Command, string) (T, error), do func(cmd *cobra.Command, found T, args []string) error) Action {
+	return func(cmd *cobra.Command, args []string) error {
+		found, err := find(cmd, args[0])
+		if err != nil {
+			return err
+		}
+		return do(cmd, found, args)
+	}
+}
+
 // FindNode finds the one node whose id begins with prefix.
 func (c *CLI) FindNode(cmd *cobra.Command, prefix string) (string, error) {
 	if prefix = strings.ToLower(prefix); len(prefix) >= fullID {
 		return prefix, nil // the service checks it, and may not have heard of it
 	}
-	s, err := Fetch[adminv2.ClusterStatus](c, cmd, "GetClusterStatus", nil)
+	s, err := Fetch(c, cmd, adminclient.GetClusterStatus)
 	if err != nil {
 		return "", err
 	}
@@ -81,32 +92,28 @@ func (c *CLI) FindNode(cmd *cobra.Command, prefix string) (string, error) {
 }
 
 // FindBucket finds a bucket by id, by global alias, or by the beginning of its id.
-func (c *CLI) FindBucket(cmd *cobra.Command, word string) (adminclient.Answer, adminv2.BucketInfo, error) {
+func (c *CLI) FindBucket(cmd *cobra.Command, word string) (adminv2.BucketInfo, error) {
 	first, second := "globalAlias", "id"
 	if len(word) == fullID && isHex(word) {
 		first, second = second, first // an id always wins
 	}
-	a, err := c.Get(cmd, "GetBucketInfo", url.Values{first: {word}})
+	b, err := Fetch(c, cmd, adminclient.GetBucketInfo.With(first, word))
 	if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Missing() || e.Status == 400) && isHex(word) && len(word) >= leastID {
 		if len(word) != fullID {
 			if word, err = c.bucketByPrefix(cmd, word); err != nil {
-				return a, adminv2.BucketInfo{}, err
+				return b, err
 			}
 		}
-		a, err = c.Get(cmd, "GetBucketInfo", url.Values{second: {word}})
+		b, err = Fetch(c, cmd, adminclient.GetBucketInfo.With(second, word))
 	}
 	if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Missing() {
 		err = MissingError("there is no bucket %q: see hangar bucket list", word)
 	}
-	var b adminv2.BucketInfo
-	if err == nil {
-		err = a.Decode(&b)
-	}
-	return a, b, err
+	return b, err
 }
 
 func (c *CLI) bucketByPrefix(cmd *cobra.Command, prefix string) (string, error) {
-	list, err := Fetch[[]adminv2.BucketItem](c, cmd, "ListBuckets", nil)
+	list, err := Fetch(c, cmd, adminclient.ListBuckets)
 	if err != nil {
 		return "", err
 	}
@@ -122,7 +129,7 @@ func (c *CLI) FindKey(cmd *cobra.Command, word string) (string, error) {
 	if id, ok := strings.CutPrefix(word, "GK"); ok && len(id) == 24 && isHex(id) {
 		return word, nil
 	}
-	list, err := Fetch[[]adminv2.KeyItem](c, cmd, "ListKeys", nil)
+	list, err := Fetch(c, cmd, adminclient.ListKeys)
 	if err != nil {
 		return "", err
 	}
@@ -135,7 +142,7 @@ func (c *CLI) FindKey(cmd *cobra.Command, word string) (string, error) {
 
 // FindAdminToken finds the id of an admin token likewise.
 func (c *CLI) FindAdminToken(cmd *cobra.Command, word string) (string, error) {
-	list, err := Fetch[[]adminv2.NewToken](c, cmd, "ListAdminTokens", nil)
+	list, err := Fetch(c, cmd, adminclient.ListAdminTokens)
 	if err != nil {
 		return "", err
 	}
@@ -199,7 +206,7 @@ func Words(all ...string) Completer {
 
 // BucketNames completes the names of buckets.
 func BucketNames(c *CLI, cmd *cobra.Command) (out []cobra.Completion, err error) {
-	list, err := Fetch[[]adminv2.BucketItem](c, cmd, "ListBuckets", nil)
+	list, err := Fetch(c, cmd, adminclient.ListBuckets)
 	for _, b := range list {
 		out = append(out, b.GlobalAliases...)
 		if len(b.GlobalAliases) == 0 {
@@ -211,7 +218,7 @@ func BucketNames(c *CLI, cmd *cobra.Command) (out []cobra.Completion, err error)
 
 // KeyNames completes the ids of access keys.
 func KeyNames(c *CLI, cmd *cobra.Command) (out []cobra.Completion, err error) {
-	list, err := Fetch[[]adminv2.KeyItem](c, cmd, "ListKeys", nil)
+	list, err := Fetch(c, cmd, adminclient.ListKeys)
 	for _, k := range list {
 		out = append(out, cobra.CompletionWithDesc(k.ID, k.Name))
 	}

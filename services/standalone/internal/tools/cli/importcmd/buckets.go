@@ -38,7 +38,7 @@ func (m *importer) findBuckets(ctx context.Context, c *command.CLI, old *migrate
 		return nil, err
 	}
 	// A token with the scope that release 1.0 needed still works, but the import then saves no notes.
-	m.catalog, err = migrate.ReadCatalog(ctx, migrate.Admin{Client: api})
+	m.catalog, err = migrate.ReadCatalog(ctx, api)
 	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || e.Unreachable() || list.Garage) {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (m *importer) findBuckets(ctx context.Context, c *command.CLI, old *migrate
 		}
 	}
 	if m.garageAdmin != "" {
-		if m.garage.Garage.Client, err = garageClient(m.garageAdmin, old.Transport); err != nil {
+		if m.garage.Garage, err = garageClient(m.garageAdmin, old.Transport); err != nil {
 			return nil, command.UsageError(err)
 		}
 		buckets, err = m.garage.Begin(ctx, names)

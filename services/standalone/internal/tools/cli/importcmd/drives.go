@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
@@ -96,7 +97,7 @@ func (m *importer) readQuota(ctx context.Context, from migrate.Store, bucket str
 
 // setQuota sets the size quota of a bucket. Only --overwrite replaces another one.
 func (m *importer) setQuota(c *command.CLI, cmd *cobra.Command, name string, size int64) error {
-	_, b, err := c.FindBucket(cmd, name)
+	b, err := c.FindBucket(cmd, name)
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func (m *importer) setQuota(c *command.CLI, cmd *cobra.Command, name string, siz
 		return migrate.ErrTargetDiffers
 	}
 	b.Quotas.MaxSize = &size
-	_, err = c.Post(cmd, "UpdateBucket", url.Values{"id": {string(b.ID)}}, adminv2.BucketUpdate{Quotas: new(adminv2.QuotaUpdate(b.Quotas))})
+	_, err = c.Call(cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: new(adminv2.QuotaUpdate(b.Quotas))}).With("id", string(b.ID)).Request)
 	return err
 }
 

@@ -203,20 +203,19 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 	end = func() error {
 		ctx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), time.Minute)
 		defer done()
-		_, err := api.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "DeleteKey", Query: url.Values{"id": {id}}})
-		return err
+		return adminclient.DeleteKey.With("id", id).Send(ctx, api)
 	}
 	if err := end(); err != nil { // delete the key that a killed run has left
 		if missing, ok := errors.AsType[*adminclient.Error](err); !ok || !missing.Missing() {
 			return s, nil, err
 		}
 	}
-	if _, err := c.Post(cmd, "ImportKey", nil, adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: secret, Name: new("hangar import")}); err != nil {
+	if _, err := c.Call(cmd, adminclient.ImportKey(adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: secret, Name: new("hangar import")}).Request); err != nil {
 		return s, nil, err
 	}
-	if _, err := c.Post(cmd, "UpdateKey", url.Values{"id": {id}}, adminv2.KeyChange{
+	if _, err := c.Call(cmd, adminclient.UpdateKey(adminv2.KeyChange{
 		Allow: &adminv2.KeyPermChange{CreateBucket: true}, Expiration: new(time.Now().Add(longest).UTC().Truncate(time.Second)),
-	}); err != nil {
+	}).With("id", id).Request); err != nil {
 		return s, nil, errors.Join(err, end())
 	}
 	kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
@@ -312,15 +311,13 @@ func throttle[T any](pause time.Duration, show func(T)) func(T) {
 // grantBucket gives the key all permissions on an existing bucket. A missing bucket is an error
 // only if the parameter `needed` is true.
 func grantBucket(c *command.CLI, cmd *cobra.Command, key, name string, needed bool) error {
-	b, err := command.Fetch[adminv2.BucketInfo](c, cmd, "GetBucketInfo", url.Values{"globalAlias": {name}})
+	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", name))
 	if missing, ok := errors.AsType[*adminclient.Error](err); ok && missing.Missing() && !needed {
 		return nil // the import creates the bucket
 	}
 	if err != nil {
 		return err
 	}
-	_, err = c.Post(cmd, "AllowBucketKey", nil, adminv2.PermissionChange{
-		BucketID: string(b.ID), AccessKeyID: key, Permissions: &adminv2.BucketPermChange{Read: true, Write: true, Owner: true},
-	})
+	_, err = c.Call(cmd, adminclient.AllowBucketKey(adminclient.Permissions(b.ID, key, adminv2.BucketPermChange{Read: true, Write: true, Owner: true})).Request)
 	return err
 }

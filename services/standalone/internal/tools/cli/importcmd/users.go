@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
@@ -97,7 +98,7 @@ var userFailed = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
 
 func (m *importer) importUsers(c *command.CLI, cmd *cobra.Command, p *terminal.Page, users miniousers.Import) error {
 	done, err := users.Submit(cmd.Context(), func(_ context.Context, batch adminv2.UserImport) (adminv2.UsersImported, error) {
-		return command.Submit[adminv2.UsersImported](c, cmd, "ImportUsers", nil, batch)
+		return command.Fetch(c, cmd, adminclient.ImportUsers(batch))
 	})
 	if err != nil {
 		return fmt.Errorf("users: %w", err)

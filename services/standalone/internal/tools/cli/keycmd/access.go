@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -18,12 +19,8 @@ func keySwitch(c *command.CLI, use, short string, disabled bool) *cobra.Command 
 		Use: use + " KEY", Short: short, Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
 		Example:           "  hangar key " + use + " phone",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := c.FindKey(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			k, err := command.Submit[adminv2.KeyInfo](c, cmd, "UpdateKey", command.WithAccess("id", id), adminv2.KeyChange{Disabled: &disabled})
+		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, _ []string) error {
+			k, err := command.Fetch(c, cmd, adminclient.UpdateKey(adminv2.KeyChange{Disabled: &disabled}).With("id", id).WithAccess())
 			if err != nil {
 				return err
 			}
@@ -34,14 +31,14 @@ func keySwitch(c *command.CLI, use, short string, disabled bool) *cobra.Command 
 				return err
 			}
 			return warnOfPublicBuckets(c, cmd)
-		},
+		}),
 	}
 }
 
 // warnOfPublicBuckets names the access that remains for the holder of a revoked key.
 func warnOfPublicBuckets(c *command.CLI, cmd *cobra.Command) error {
 	p := command.Warnings(cmd)
-	buckets, err := command.Fetch[[]adminv2.BucketItem](c, cmd, "ListBuckets", nil)
+	buckets, err := command.Fetch(c, cmd, adminclient.ListBuckets)
 	if err != nil {
 		p.Line("Could not check for public buckets: ", err.Error())
 	}

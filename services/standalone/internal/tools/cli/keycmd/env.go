@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"path/filepath"
 
@@ -25,19 +24,15 @@ func keyEnv(c *command.CLI) *cobra.Command {
 that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 		Example:           "  hangar key env phone",
 		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := c.FindKey(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			k, err := command.Fetch[adminv2.KeyInfo](c, cmd, "GetKeyInfo", url.Values{"id": {id}, "showSecretKey": {"true"}})
+		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, _ []string) error {
+			k, err := command.Fetch(c, cmd, adminclient.GetKeyInfo.With("id", id).With("showSecretKey", "true"))
 			if err != nil {
 				return err
 			}
 			if k.SecretAccessKey == nil {
 				return errors.New("this admin token may not see secrets")
 			}
-			all, err := command.Fetch[adminv2.PerNode[adminv2.NodeInfo]](c, cmd, "GetNodeInfo", url.Values{"node": {"self"}})
+			all, err := command.Fetch(c, cmd, adminclient.GetNodeInfo.With("node", "self"))
 			if err != nil {
 				return err
 			}
@@ -63,7 +58,7 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 				{"AWS_ACCESS_KEY_ID", k.AccessKeyID}, {"AWS_SECRET_ACCESS_KEY", *k.SecretAccessKey}, {"AWS_DEFAULT_REGION", at.ConnectionParameters.Region},
 				{"AWS_ENDPOINT_URL", endpoint}, {"AWS_CA_BUNDLE", ca},
 			})
-		},
+		}),
 	}
 }
 

@@ -2,11 +2,11 @@ package keycmd
 
 import (
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -44,7 +44,7 @@ func keyCreate(c *command.CLI) *cobra.Command {
 			if err := f.addPolicy(c, cmd, &in); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "CreateKey", command.WithAccess(), in, printKey)
+			return command.Run(c, cmd, adminclient.CreateKey(in).WithAccess(), printKey)
 		},
 	}
 	cmd.Flags().BoolVar(&buckets, "create-bucket", false, "let the key create buckets")
@@ -60,7 +60,7 @@ func keyImport(c *command.CLI) *cobra.Command {
 		Example: "  hangar key import GK0123456789abcdef01234567 \"$SECRET\" --name phone",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := adminv2.KeyImport{AccessKeyID: args[0], SecretAccessKey: args[1], Name: &name}
-			return command.ShowPost(c, cmd, "ImportKey", command.WithAccess(), in, printKey)
+			return command.Run(c, cmd, adminclient.ImportKey(in).WithAccess(), printKey)
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "imported", "name of the key")
@@ -71,15 +71,13 @@ func keyList(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all keys", Args: cobra.NoArgs,
 		Example: "  hangar key list",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "ListKeys", command.WithAccess(), func(p *terminal.Page, list []adminv2.KeyItem) {
-				t := terminal.NewTable("ID", "NAME", "CREATED", "STATE", "LAST USED")
-				for _, k := range list {
-					t.Row(k.ID, k.Name, p.Since(k.Created), keyState(p, k.Expiration, k.Expired, k.Disabled), lastUsed(p, k.LastUse, ofKey))
-				}
-				p.List(t, "No keys yet. Create one with: hangar key create NAME")
-			})
-		},
+		RunE: command.Runs(c, adminclient.ListKeys.WithAccess(), func(p *terminal.Page, list []adminv2.KeyItem) {
+			t := terminal.NewTable("ID", "NAME", "CREATED", "STATE", "LAST USED")
+			for _, k := range list {
+				t.Row(k.ID, k.Name, p.Since(k.Created), keyState(p, k.Expiration, k.Expired, k.Disabled), lastUsed(p, k.LastUse, ofKey))
+			}
+			p.List(t, "No keys yet. Create one with: hangar key create NAME")
+		}),
 	}
 }
 
@@ -89,17 +87,13 @@ func keyShow(c *command.CLI) *cobra.Command {
 		Use: "info KEY", Short: "Show a key and the buckets it may use", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
 		Example:           "  hangar key info phone\n  hangar key info phone --show-secret",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := c.FindKey(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			q := command.WithAccess("id", id)
+		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, _ []string) error {
+			info := adminclient.GetKeyInfo.With("id", id).WithAccess()
 			if secret {
-				q.Set("showSecretKey", "true")
+				info = info.With("showSecretKey", "true")
 			}
-			return command.ShowGet(c, cmd, "GetKeyInfo", q, printKey)
-		},
+			return command.Run(c, cmd, info, printKey)
+		}),
 	}
 	cmd.Flags().BoolVar(&secret, "show-secret", false, "print the secret too")
 	return cmd
@@ -111,7 +105,7 @@ func updateKey(c *command.CLI, cmd *cobra.Command, word string, in adminv2.KeyCh
 	if err != nil {
 		return err
 	}
-	return command.ShowPost(c, cmd, "UpdateKey", command.WithAccess("id", id), in, printKey)
+	return command.Run(c, cmd, adminclient.UpdateKey(in).With("id", id).WithAccess(), printKey)
 }
 
 func keyRename(c *command.CLI) *cobra.Command {
@@ -175,19 +169,15 @@ func keyDelete(c *command.CLI) *cobra.Command {
 		Use: "delete KEY", Short: "Delete a key; clients using it are refused at once", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
 		Example:           "  hangar key delete phone\n  hangar key delete GK0123456789abcdef01234567 --yes",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := c.FindKey(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) error {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the key %s, so that clients using it are refused?", args[0])); err != nil {
 				return err
 			}
-			if err := command.ShowPost(c, cmd, "DeleteKey", url.Values{"id": {id}}, nil, command.Message("The key "+args[0]+" is deleted")); err != nil {
+			if err := command.Report(c, cmd, adminclient.DeleteKey.With("id", id), "The key "+args[0]+" is deleted"); err != nil {
 				return err
 			}
 			return warnOfPublicBuckets(c, cmd)
-		},
+		}),
 	})
 }
 

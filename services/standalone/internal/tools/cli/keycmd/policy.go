@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"strings"
 
@@ -55,7 +54,7 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 	}
 	// The policy names the bucket by id, because another bucket may get the name later. If the token
 	// may create keys but not read bucket information, the policy uses the name instead.
-	b, err := command.Fetch[adminv2.BucketInfo](c, cmd, "GetBucketInfo", url.Values{"globalAlias": {f.bucket}})
+	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", f.bucket))
 	if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Missing() || e.Status == http.StatusBadRequest) {
 		return command.MissingError("there is no bucket with the name %q: see hangar bucket list", f.bucket)
 	} else if err == nil {
@@ -97,11 +96,7 @@ policy adds to the key's bucket permissions (hangar bucket allow), and its Deny
 statements override them.`,
 		Example:           "  hangar key policy app\n  hangar key policy app app-policy.json\n  hangar key policy app --remove",
 		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := c.FindKey(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) (err error) {
 			if len(args) == 1 && !remove {
 				return showPolicy(c, cmd, id)
 			}
@@ -111,15 +106,15 @@ statements override them.`,
 					return err
 				}
 			}
-			return command.ShowPost(c, cmd, "UpdateKey", command.WithAccess("id", id), adminv2.KeyChange{Policy: doc}, printKey)
-		},
+			return command.Run(c, cmd, adminclient.UpdateKey(adminv2.KeyChange{Policy: doc}).With("id", id).WithAccess(), printKey)
+		}),
 	}
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the policy")
 	return cmd
 }
 
 func showPolicy(c *command.CLI, cmd *cobra.Command, id string) error {
-	return command.ShowGet(c, cmd, "GetKeyInfo", url.Values{"id": {id}}, func(p *terminal.Page, k adminv2.KeyInfo) {
+	return command.Run(c, cmd, adminclient.GetKeyInfo.With("id", id), func(p *terminal.Page, k adminv2.KeyInfo) {
 		if len(k.Policy) == 0 {
 			p.Line("The key has no policy. For its bucket permissions, see hangar key info ", keyArgument(k))
 			return

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/quantity"
@@ -31,11 +32,11 @@ once with --keep 0.`,
 			if err != nil {
 				return err
 			}
-			op, in := "RenewKey", any(adminv2.KeyRenewal{KeepSeconds: new(int64((d + time.Second - 1) / time.Second))})
+			op := adminclient.RenewKey(adminv2.KeyRenewal{KeepSeconds: new(int64((d + time.Second - 1) / time.Second))})
 			if finish {
-				op, in = "EndOldSecret", nil
+				op = adminclient.EndOldSecret
 			}
-			return command.ShowPost(c, cmd, op, command.WithAccess("id", id), in, printKey)
+			return command.Run(c, cmd, op.With("id", id).WithAccess(), printKey)
 		},
 	}
 	cmd.Flags().StringVar(&keep, "keep", "7d", "how long the old secret stays valid, such as 12h or 30d; 0 revokes it at once")

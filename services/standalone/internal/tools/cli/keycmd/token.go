@@ -3,7 +3,6 @@ package keycmd
 import (
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ func tokenCreate(c *command.CLI) *cobra.Command {
 			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "CreateAdminToken", nil, in, printToken)
+			return command.Run(c, cmd, adminclient.CreateAdminToken(in), printNewToken)
 		},
 	}
 	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
@@ -54,15 +53,13 @@ func tokenList(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all tokens", Args: cobra.NoArgs,
 		Example: "  hangar admin-token list",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "ListAdminTokens", nil, func(p *terminal.Page, list []adminv2.TokenInfo) {
-				t := terminal.NewTable("ID", "NAME", "CREATED", "STATE", "SCOPE")
-				for _, k := range list {
-					t.Row(tokenID(k.ID), k.Name, created(p, k.Created), expires(p, k.Expiration, k.Expired), strings.Join(k.Scope, ", "))
-				}
-				p.Table(t)
-			})
-		},
+		RunE: command.Runs(c, adminclient.ListAdminTokens, func(p *terminal.Page, list []adminv2.TokenInfo) {
+			t := terminal.NewTable("ID", "NAME", "CREATED", "STATE", "SCOPE")
+			for _, k := range list {
+				t.Row(tokenID(k.ID), k.Name, created(p, k.Created), expires(p, k.Expiration, k.Expired), strings.Join(k.Scope, ", "))
+			}
+			p.Table(t)
+		}),
 	}
 }
 
@@ -82,7 +79,11 @@ func tokenID(id *string) string {
 	return *id
 }
 
-func printToken(p *terminal.Page, k adminv2.NewToken) {
+func printToken(p *terminal.Page, k adminv2.TokenInfo) {
+	printNewToken(p, adminv2.NewToken{TokenInfo: k})
+}
+
+func printNewToken(p *terminal.Page, k adminv2.NewToken) {
 	t := terminal.NewTable()
 	t.Row(terminal.Strong("Token"), k.Name)
 	t.Row("ID", tokenID(k.ID))
@@ -98,72 +99,59 @@ func printToken(p *terminal.Page, k adminv2.NewToken) {
 	}
 }
 
-// onToken is a command about one token: do gets its id.
-func onToken(c *command.CLI, cmd *cobra.Command, do func(cmd *cobra.Command, id string, args []string) (adminclient.Answer, error)) *cobra.Command {
-	cmd.ValidArgsFunction = c.CompleteArgs(false, tokenNames, nil)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		id, err := c.FindAdminToken(cmd, args[0])
-		if err != nil {
-			return err
-		}
-		a, err := do(cmd, id, args)
-		if err != nil {
-			return err
-		}
-		return command.Show(c, cmd, a, printToken)
-	}
-	return cmd
-}
-
 func tokenShow(c *command.CLI) *cobra.Command {
-	return onToken(c, &cobra.Command{
+	return &cobra.Command{
 		Use: "info TOKEN", Short: "Show a token, without its secret", Args: cobra.ExactArgs(1),
-		Example: "  hangar admin-token info monitoring",
-	}, func(cmd *cobra.Command, id string, _ []string) (adminclient.Answer, error) {
-		return c.Get(cmd, "GetAdminTokenInfo", url.Values{"id": {id}})
-	})
+		Example:           "  hangar admin-token info monitoring",
+		ValidArgsFunction: c.CompleteArgs(false, tokenNames, nil),
+		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, _ []string) error {
+			return command.Run(c, cmd, adminclient.GetAdminTokenInfo.With("id", id), printToken)
+		}),
+	}
 }
 
 func tokenCurrent(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "current", Short: "Show the token that this command uses", Args: cobra.NoArgs,
 		Example: "  hangar admin-token current\n  hangar admin-token current --token \"$TOKEN\"",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "GetCurrentAdminTokenInfo", nil, printToken)
-		},
+		RunE:    command.Runs(c, adminclient.GetCurrentAdminTokenInfo, printToken),
 	}
 }
 
 func tokenRename(c *command.CLI) *cobra.Command {
-	return onToken(c, &cobra.Command{
+	return &cobra.Command{
 		Use: "rename TOKEN NAME", Short: "Rename a token", Args: cobra.ExactArgs(2),
-		Example: "  hangar admin-token rename monitoring prometheus",
-	}, func(cmd *cobra.Command, id string, args []string) (adminclient.Answer, error) {
-		return c.Post(cmd, "UpdateAdminToken", url.Values{"id": {id}}, adminv2.TokenChange{Name: &args[1]})
-	})
+		Example:           "  hangar admin-token rename monitoring prometheus",
+		ValidArgsFunction: c.CompleteArgs(false, tokenNames, nil),
+		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, args []string) error {
+			return command.Run(c, cmd, adminclient.UpdateAdminToken(adminv2.TokenChange{Name: &args[1]}).With("id", id), printToken)
+		}),
+	}
 }
 
 func tokenSet(c *command.CLI) *cobra.Command {
 	var scope []string
 	var name string
 	var e expiry
-	cmd := onToken(c, &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "set TOKEN", Short: "Change the scope, name or expiry of a token", Args: cobra.ExactArgs(1),
-		Example: "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
-	}, func(cmd *cobra.Command, id string, _ []string) (adminclient.Answer, error) {
-		in := adminv2.TokenChange{NeverExpires: e.never}
-		if name != "" {
-			in.Name = &name
-		}
-		if cmd.Flags().Changed("scope") {
-			in.Scope = &scope
-		}
-		var err error
-		if in.Expiration, err = e.moment(time.Now()); err != nil {
-			return adminclient.Answer{}, err
-		}
-		return c.Post(cmd, "UpdateAdminToken", url.Values{"id": {id}}, in)
-	})
+		Example:           "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
+		ValidArgsFunction: c.CompleteArgs(false, tokenNames, nil),
+		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, _ []string) error {
+			in := adminv2.TokenChange{NeverExpires: e.never}
+			if name != "" {
+				in.Name = &name
+			}
+			if cmd.Flags().Changed("scope") {
+				in.Scope = &scope
+			}
+			var err error
+			if in.Expiration, err = e.moment(time.Now()); err != nil {
+				return err
+			}
+			return command.Run(c, cmd, adminclient.UpdateAdminToken(in).With("id", id), printToken)
+		}),
+	}
 	cmd.Flags().StringVar(&name, "name", "", "new name")
 	cmd.Flags().StringSliceVar(&scope, "scope", nil, "operations that the token authorizes, comma separated; '*' for all")
 	c.CompleteFlag(cmd, "scope", OperationNames("*", "Metrics"))
@@ -177,21 +165,17 @@ func tokenDelete(c *command.CLI) *cobra.Command {
 		Use: "delete TOKEN", Short: "Delete a token; clients using the token are refused at once", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, tokenNames),
 		Example:           "  hangar admin-token delete monitoring --yes",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := c.FindAdminToken(cmd, args[0])
-			if err != nil {
-				return err
-			}
+		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, args []string) error {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the admin token %s, so that it is refused?", args[0])); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "DeleteAdminToken", url.Values{"id": {id}}, nil, command.Message("The admin token "+args[0]+" is deleted"))
-		},
+			return command.Report(c, cmd, adminclient.DeleteAdminToken.With("id", id), "The admin token "+args[0]+" is deleted")
+		}),
 	})
 }
 
 func tokenNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err error) {
-	list, err := command.Fetch[[]adminv2.NewToken](c, cmd, "ListAdminTokens", nil)
+	list, err := command.Fetch(c, cmd, adminclient.ListAdminTokens)
 	for _, t := range list {
 		if t.ID != nil {
 			out = append(out, cobra.CompletionWithDesc(*t.ID, t.Name))

@@ -18,9 +18,9 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
-	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/plan"
 )
 
@@ -218,11 +218,11 @@ func parseNode(text string, number int) (n plan.Node, err error) {
 
 // addCurrentNodes adds the block nodes and the parameters of the running cluster to a plan.
 func addCurrentNodes(c *command.CLI, cmd *cobra.Command, to *plan.Cluster) error {
-	l, err := command.Fetch[adminv2.ClusterLayout](c, cmd, "GetClusterLayout", nil)
+	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
 	if err != nil {
 		return fmt.Errorf("%w\n(to plan a cluster that does not exist yet, name its nodes: hangar plan 4TB 4TB 8TB)", err)
 	}
-	health, err := command.Fetch[adminv2.ClusterHealth](c, cmd, "GetClusterHealth", nil)
+	health, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -166,7 +167,7 @@ func setTarget(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.Rep
 	if err != nil {
 		return err
 	}
-	return command.ShowPost(c, cmd, "SetReplicationTarget", of, in, print)
+	return command.Run(c, cmd, adminclient.SetReplicationTarget(in).WithQuery(of), print)
 }
 
 // bucketQuery returns the query that selects the bucket in the first argument, or nil if there are
@@ -175,7 +176,7 @@ func bucketQuery(c *command.CLI, cmd *cobra.Command, args []string) (url.Values,
 	if len(args) == 0 {
 		return nil, nil
 	}
-	_, b, err := c.FindBucket(cmd, args[0])
+	b, err := c.FindBucket(cmd, args[0])
 	return url.Values{"bucketId": {string(b.ID)}}, err
 }
 
@@ -185,7 +186,7 @@ func findTarget(c *command.CLI, cmd *cobra.Command, args []string) (t adminv2.Re
 	if of, err = bucketQuery(c, cmd, args); err != nil {
 		return t, nil, err
 	}
-	all, err := command.Fetch[adminv2.ReplicationTargets](c, cmd, "ListReplicationTargets", of)
+	all, err := command.Fetch(c, cmd, adminclient.ListReplicationTargets.WithQuery(of))
 	if err != nil {
 		return t, nil, err
 	}
@@ -211,7 +212,7 @@ func replicateList(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return command.ShowGet(c, cmd, "ListReplicationTargets", of, func(p *terminal.Page, all adminv2.ReplicationTargets) {
+			return command.Run(c, cmd, adminclient.ListReplicationTargets.WithQuery(of), func(p *terminal.Page, all adminv2.ReplicationTargets) {
 				table := terminal.NewTable("BUCKET", "TARGET", "URL", "COPIES", "RATE", "ARN")
 				for _, t := range all.Targets {
 					table.Row(sourceOf(&t), t.Name, t.URL, rulesText(t.Rules), sendText(t.Limit), t.ARN)
@@ -295,8 +296,7 @@ func replicateRemove(c *command.CLI) *cobra.Command {
 			if err := c.Confirm(cmd, fmt.Sprintf("Stop replicating %s to %s?", args[0], t.URL)); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "RemoveReplicationTarget", of, adminv2.ReplicationTargetName{Name: t.Name},
-				command.Message(args[0]+" is no longer replicated to "+t.Name+". Existing copies are kept"))
+			return command.Report(c, cmd, adminclient.RemoveReplicationTarget(adminv2.ReplicationTargetName{Name: t.Name}).WithQuery(of), args[0]+" is no longer replicated to "+t.Name+". Existing copies are kept")
 		},
 	})
 }

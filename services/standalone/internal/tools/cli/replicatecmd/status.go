@@ -13,6 +13,7 @@ import (
 
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -30,7 +31,7 @@ func replicateStatus(c *command.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return command.ShowGet(c, cmd, "GetReplicationStatus", of, printReplication)
+			return command.Run(c, cmd, adminclient.GetReplicationStatus.WithQuery(of), printReplication)
 		},
 	}
 }
@@ -196,12 +197,12 @@ func compareTarget(c *command.CLI, cmd *cobra.Command, args []string, resolve ca
 	if err != nil {
 		return err
 	}
-	a, err := c.Post(cmd, "CompareReplicationTarget", of, adminv2.ReplicationTargetName{Name: t.Name, Resolve: string(resolve)})
-	if err != nil {
-		return err
-	}
+	start := adminclient.CompareReplicationTarget(adminv2.ReplicationTargetName{Name: t.Name, Resolve: string(resolve)}).WithQuery(of)
 	if background {
-		return command.Show(c, cmd, a, command.Message("The comparison has begun: see hangar replicate status "+args[0]))
+		return command.Report(c, cmd, start, "The comparison has begun: see hangar replicate status "+args[0])
+	}
+	if _, err := command.Fetch(c, cmd, start); err != nil {
+		return err
 	}
 	s, err := awaitComparison(c, cmd, of, t.Name)
 	if err != nil {
@@ -234,7 +235,7 @@ func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name str
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	defer func() { err = errors.Join(err, progress.Clear()) }()
 	for poll := patience.NewBackoff(100*time.Millisecond, time.Second); ; {
-		all, err := command.Fetch[adminv2.ReplicationStatuses](c, cmd, "GetReplicationStatus", of)
+		all, err := command.Fetch(c, cmd, adminclient.GetReplicationStatus.WithQuery(of))
 		if err != nil {
 			return s, err
 		}

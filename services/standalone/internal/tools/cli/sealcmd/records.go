@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -32,7 +33,7 @@ it may give a machine without the root key access to your data.`,
 			if err := c.Confirm(cmd, question); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "ChangeSealKey", nil, in, command.Message("The records are signed and accepted"))
+			return command.Report(c, cmd, adminclient.ChangeSealKey(in), "The records are signed and accepted")
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also accept all records without a valid signature")
@@ -54,7 +55,7 @@ that a bucket is kept, without permissions and settings.`,
 			if err := c.Confirm(cmd, "Discard the refused records?"); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "ChangeSealKey", nil, in, command.Message("The refused records are overwritten"))
+			return command.Report(c, cmd, adminclient.ChangeSealKey(in), "The refused records are overwritten")
 		},
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -36,9 +37,7 @@ func Command(c *command.CLI) *cobra.Command {
 func sealStatusView(c *command.CLI, use, short, example string, print func(*terminal.Page, adminv2.SealStatus)) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Example: example, Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowGet(c, cmd, "GetSealStatus", nil, print)
-		},
+		RunE: command.Runs(c, adminclient.GetSealStatus, print),
 	}
 }
 
@@ -47,7 +46,7 @@ func sealKeyAction(c *command.CLI, action, short, done string) *cobra.Command {
 		Use: action + " NAME", Short: short, Example: "  hangar seal key " + action + " payroll", Args: cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return command.ShowPost(c, cmd, "ChangeSealKey", nil, adminv2.SealKeyChange{Action: action, Key: args[0]}, command.Message(fmt.Sprintf(done, args[0])))
+			return command.Report(c, cmd, adminclient.ChangeSealKey(adminv2.SealKeyChange{Action: action, Key: args[0]}), fmt.Sprintf(done, args[0]))
 		},
 	}
 }
@@ -66,7 +65,7 @@ starts another pass if the work has finished.`,
 			if cmd.Flags().Changed("tranquility") {
 				in.Tranquility = &tranquility
 			}
-			return command.ShowPost(c, cmd, "SteerSealing", nil, in, command.Message("Existing data is being encrypted: hangar seal status shows the progress"))
+			return command.Report(c, cmd, adminclient.SteerSealing(in), "Existing data is being encrypted: hangar seal status shows the progress")
 		},
 	}
 	cmd.Flags().IntVar(&tranquility, "tranquility", 2, "throttling: sleep this many times as long as each step took, 0 to 99")
@@ -77,7 +76,7 @@ func sealPause(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "pause", Short: "Pause the encryption of existing plaintext data", Args: cobra.NoArgs, Example: "  hangar seal pause",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return command.ShowPost(c, cmd, "SteerSealing", nil, adminv2.SealingChange{Paused: true}, command.Message("Encryption of existing data is paused until hangar seal start; new data is encrypted"))
+			return command.Report(c, cmd, adminclient.SteerSealing(adminv2.SealingChange{Paused: true}), "Encryption of existing data is paused until hangar seal start; new data is encrypted")
 		},
 	}
 }
@@ -91,8 +90,7 @@ root key later, add it to the key file, and all data is readable again.`,
 			if err := c.Confirm(cmd, "Continue without the old keys, so that encrypted objects and secret keys stay unreadable?"); err != nil {
 				return err
 			}
-			return command.ShowPost(c, cmd, "ChangeSealKey", nil, adminv2.SealKeyChange{Action: adminv2.ResetSealKeys},
-				command.Message("The cluster has new keys. Give each access key a new secret: hangar key rotate KEY --keep 0"))
+			return command.Report(c, cmd, adminclient.ChangeSealKey(adminv2.SealKeyChange{Action: adminv2.ResetSealKeys}), "The cluster has new keys. Give each access key a new secret: hangar key rotate KEY --keep 0")
 		},
 	})
 }
