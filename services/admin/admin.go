@@ -311,7 +311,8 @@ func (s *Service) Run(ctx context.Context) error {
 			return errors.Join(err, ln.Close())
 		}
 		g.Defer("requests of operators", func(context.Context) error { stopOperator(); return nil })
-		stop, err := adminapi.Serve(adminapi.SealedServer(s.deps.Conn, s.deps.Mirror.Seals), s.Buckets(), s.Management())
+		sealed := adminapi.SealedServerAt(s.deps.Conn, s.deps.Mirror.Seals, func() feature.Level { return s.ops.View().Cluster.Level })
+		stop, err := adminapi.Serve(sealed, s.Buckets(), s.Management())
 		if err != nil {
 			return errors.Join(err, ln.Close())
 		}

@@ -3,10 +3,14 @@ package adminapi
 import (
 	"bytes"
 	"context"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/sealkey"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -31,7 +35,8 @@ func (l *tappedLink) Call(ctx context.Context, _ rpc.Target, m rpc.Message) (rpc
 	return answer, err
 }
 
-func TestEncryptedRequests(t *testing.T) {
+// keyrings returns the keys of a process with the root key, and of one without it.
+func keyrings(t *testing.T) (with, without Keys) {
 	root := sealkey.New()
 	lines := []sealkey.Line{{ID: root.ID(), Key: &root}}
 	keyring, err := sealkey.Open(lines, nil).Change(time.Now(), func(d *sealkey.Draft) error { return d.Begin(false) })
@@ -39,8 +44,38 @@ func TestEncryptedRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	keyring.Authenticated = true
-	with := func() *sealkey.Ring { return sealkey.Open(lines, keyring) }
-	without := func() *sealkey.Ring { return sealkey.Open(nil, keyring) }
+	with = func() *sealkey.Ring { return sealkey.Open(lines, keyring) }
+	without = func() *sealkey.Ring { return sealkey.Open(nil, keyring) }
+	return with, without
+}
+
+func TestAdminWithoutRootKey(t *testing.T) {
+	with, without := keyrings(t)
+	for level, want := range map[feature.Level]fault.Kind{feature.MinIO: fault.Unavailable, feature.Rewind: fault.NoRootKey} {
+		link, to := new(tappedLink), rpc.Target{Subject: "subject"}
+		down := fault.New(fault.Unavailable, "no quorum")
+		serve := func(keys Keys) {
+			SealedServerAt(link, keys, func() feature.Level { return level }).HandleQueue(to.Subject,
+				func(context.Context, rpc.Message) (rpc.Message, error) { return rpc.Message{}, down })
+		}
+		serve(without)
+		_, err := SealedCaller(link, with).Call(t.Context(), to, rpc.Message{})
+		if !fault.Is(err, fault.Unavailable) || len(link.seen) != 2*keylessTries {
+			t.Errorf("level %d, no process has the key: %v after %d messages", level, err, len(link.seen))
+		}
+		// Gateways of release 1.0 match this text.
+		if _, err = link.Call(t.Context(), to, link.seen[0]); !fault.Is(err, want) || !strings.HasSuffix(err.Error(), "this admin process has no root key") {
+			t.Errorf("level %d: the refusal is %v, want the kind %v", level, err, want)
+		}
+		serve(with)
+		if _, err = SealedCaller(link, with).Call(t.Context(), to, rpc.Message{}); !errors.Is(err, down) {
+			t.Errorf("level %d: got %v, want the error of the process that has the key", level, err)
+		}
+	}
+}
+
+func TestEncryptedRequests(t *testing.T) {
+	with, without := keyrings(t)
 	link, served, to := new(tappedLink), 0, rpc.Target{Subject: "subject"}
 	for _, keys := range []Keys{without, with} {
 		if _, err := SealedServer(link, keys).HandleQueue(to.Subject, func(_ context.Context, m rpc.Message) (rpc.Message, error) {

@@ -51,13 +51,16 @@ const (
 	QuotaExceeded Kind = 15
 	// NotEmpty: a container to be deleted still holds something.
 	NotEmpty Kind = 16
+	// NoRootKey: this process lacks the root key, and another one may have it.
+	// Nothing happened.
+	NoRootKey Kind = 17
 )
 
 var names = [...]string{
 	"internal", "not found", "already exists", "precondition failed", "invalid",
 	"denied", "unavailable", "indeterminate", "overloaded", "storage full",
 	"corrupt", "old epoch", "canceled", "not implemented", "conflict",
-	"quota exceeded", "not empty",
+	"quota exceeded", "not empty", "no root key",
 }
 
 func (k Kind) String() string {
