@@ -4,7 +4,6 @@ import (
 	"crypto/subtle"
 	"slices"
 
-	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -77,15 +76,14 @@ func markApplied(c call, in adminv2.AppliedChange) (done adminv2.Done, _ error) 
 	if err := c.s.ops.Machines.CheckControl(c.ctx); err != nil {
 		return done, err
 	}
-	change := setup.AppliedChange{File: in.File, Add: in.Add, Remove: in.Remove}
 	if in.AccessKeyID != "" {
-		return done, c.s.ops.Setup.MarkKey(c.ctx, in.AccessKeyID, change)
+		return done, c.s.ops.Setup.MarkKey(c.ctx, in.AccessKeyID, in)
 	}
 	id, err := parseBucket(in.BucketID)
 	if err != nil {
 		return done, err
 	}
-	return done, c.s.ops.Setup.MarkBucket(c.ctx, id, change)
+	return done, c.s.ops.Setup.MarkBucket(c.ctx, id, in)
 }
 
 func setKeySecret(c call, in adminv2.KeySecret) (done adminv2.Done, _ error) {

@@ -9,7 +9,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/setting"
 )
 
 const tagReplication = "Replication"
@@ -79,13 +78,7 @@ func setReplicationTarget(c call, in adminv2.ReplicationTargetChange) (none admi
 	if in.URL == "" && in.Name == "" {
 		return none, invalid("specify the url of a new target, or the name of an existing one")
 	}
-	change := remotes.RemoteChange{
-		URL: in.URL, Name: in.Name, Region: in.Region, KeyID: in.AccessKeyID, Secret: in.SecretAccessKey, Authority: in.Authority, Limit: in.Limit,
-	}
-	if r := in.Rule; r != nil {
-		change.Rule = &setting.ReplicationRule{Prefix: r.Prefix, Tags: r.Tags, OnlyNew: r.OnlyNew, Markers: r.Markers, Deletes: r.Deletes, StorageClass: r.StorageClass}
-	}
-	set, err := c.s.ops.Remotes.SetRemote(c.ctx, id, change)
+	set, err := c.s.ops.Remotes.SetRemote(c.ctx, id, in)
 	if err := c.applied(set.Receipt, err); err != nil {
 		return none, err
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"time"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -18,27 +18,9 @@ const maxBlocks = 10_000
 
 // Version is one version of an object, or an upload that may become one.
 type Version struct {
-	ID        object.VersionID
-	Time      time.Time
-	Uploading bool
-	Inline    bool
-	// DeleteMarker: the object was deleted, and older versions may be there.
-	DeleteMarker bool
-	// Size is nil and ETag empty for an upload.
-	Size     *int64
-	ETag     string
+	adminv2.ObjectVersion
+	// Metadata is the source of Headers and Encrypted, which the caller sets.
 	Metadata record.Metadata
-	Blocks   []Block
-	// Omitted counts blocks that are not listed, for there are too many.
-	Omitted int64
-}
-
-// Block is a piece of a version. Offset is within its part; the part is 0 for
-// what was not uploaded in parts.
-type Block struct {
-	Part         int
-	Offset, Size int64
-	Hash         object.Hash
 }
 
 // Inspect looks into the rows of an object: its version, and uploads under way
@@ -82,16 +64,17 @@ func (o *Objects) inspectObject(ctx context.Context, bucket object.BucketID, val
 		return v, err
 	}
 	head := latest.ObjectHead
+	v.UUID, v.Timestamp, v.DeleteMarker = head.Version.String(), head.Modified, head.Marker
 	if head.Marker {
-		return Version{ID: head.Version, Time: head.Modified, DeleteMarker: true}, nil
+		return v, nil
 	}
 	body, err := latest.Body()
 	if err != nil {
 		return v, err
 	}
-	v = Version{
-		ID: head.Version, Time: head.Modified, Size: &head.Size, ETag: etag(head),
-		Metadata: body.Metadata, Inline: body.Kind == record.Inline,
+	v.Size, v.Metadata, v.Inline = &head.Size, body.Metadata, body.Kind == record.Inline
+	if tag := ETag(head); tag != "" {
+		v.ETag = &tag
 	}
 	switch body.Kind {
 	case record.Listed:
@@ -117,7 +100,7 @@ func (o *Objects) inspectUpload(ctx context.Context, bucket object.BucketID, e m
 	if err != nil {
 		return v, err
 	}
-	v = Version{ID: id, Time: head.Started, Uploading: true}
+	v.UUID, v.Timestamp, v.Uploading = id.String(), head.Started, true
 	row, err := o.Rows.Get(ctx, record.UploadKey(bucket, e.Key, id))
 	if err == nil && row.Value != nil { // else it has ended meanwhile
 		v.Metadata, _, err = record.DecodeUploadBody(row.Value.Body)
@@ -142,7 +125,7 @@ func (o *Objects) inspectUpload(ctx context.Context, bucket object.BucketID, e m
 func (o *Objects) addManifest(ctx context.Context, v *Version, bucket object.BucketID, part int, m record.Manifest, budget *int64) error {
 	for page := range m.Pages() {
 		if *budget == 0 {
-			v.Omitted += m.Blocks() - int64(page*m.PageBlocks)
+			v.BlocksOmitted += m.Blocks() - int64(page*m.PageBlocks)
 			return nil
 		}
 		row, err := o.Rows.Get(ctx, record.ManifestKey(bucket, m.ID, page))
@@ -165,18 +148,18 @@ func (o *Objects) addManifest(ctx context.Context, v *Version, bucket object.Buc
 func (v *Version) add(part int, m record.Manifest, hashes record.Hashes, first int64, budget *int64) {
 	for i := range hashes.Len() {
 		if *budget == 0 {
-			v.Omitted += int64(hashes.Len() - i)
+			v.BlocksOmitted += int64(hashes.Len() - i)
 			return
 		}
 		*budget--
 		offset := (first + int64(i)) * m.BlockBytes
-		v.Blocks = append(v.Blocks, Block{part, offset, min(m.BlockBytes, m.Size-offset), hashes.At(i)})
+		v.Blocks = append(v.Blocks, adminv2.ObjectBlock{PartNumber: part, Offset: offset, Size: min(m.BlockBytes, m.Size-offset), Hash: hashes.At(i).String()})
 	}
 }
 
-// etag writes an object's ETag as S3 shows it, without quotes. That of a sealed object is
-// known to gateways only.
-func etag(h record.ObjectHead) string {
+// ETag returns an object's ETag without quotes. It is empty for an encrypted object, because only
+// gateways can compute that.
+func ETag(h record.ObjectHead) string {
 	if h.Seal != (record.SealID{}) {
 		return ""
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -50,9 +50,9 @@ func setRemoteTarget(c *call) (any, error) {
 	if in.Secure {
 		at.Scheme = "https"
 	}
-	change := remotes.RemoteChange{URL: at.String(), Region: in.Region}
+	change := adminv2.ReplicationTargetChange{URL: at.String(), Region: in.Region}
 	if in.Credentials.SecretKey != "" { // an update sends the target back as it was listed, without its secret
-		change.KeyID, change.Secret = in.Credentials.AccessKey, in.Credentials.SecretKey
+		change.AccessKeyID, change.SecretAccessKey = in.Credentials.AccessKey, in.Credentials.SecretKey
 	}
 	if in.Bandwidth > 0 {
 		change.Limit = &allowance.Line{Send: allowance.Rate{BitsPerSecond: new(8 * in.Bandwidth)}}

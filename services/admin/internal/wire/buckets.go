@@ -22,10 +22,7 @@ func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings, Public: analyzer.Public(v, b),
 	}
 	if w := b.Website; w != nil {
-		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, RoutingRules: describeRouting(w.Rules)}
-		if w.ErrorDocument != "" {
-			info.WebsiteConfig.ErrorDocument = &w.ErrorDocument
-		}
+		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, ErrorDocument: nilIfZero(w.ErrorDocument), RoutingRules: describeRouting(w.Rules)}
 	}
 	for _, r := range b.Lifecycle {
 		info.LifecycleRules = append(info.LifecycleRules, describeLifecycle(&r))

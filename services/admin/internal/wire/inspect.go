@@ -12,17 +12,8 @@ import (
 
 // DescribeVersion writes a version.
 func DescribeVersion(v inspect.Version) adminv2.ObjectVersion {
-	out := adminv2.ObjectVersion{
-		UUID: v.ID.String(), Timestamp: v.Time, Encrypted: v.Metadata.Lock+v.Metadata.Seal != "", Uploading: v.Uploading, DeleteMarker: v.DeleteMarker, Inline: v.Inline, Size: v.Size,
-		Headers: headers(v.Metadata), Blocks: []adminv2.ObjectBlock{}, BlocksOmitted: v.Omitted,
-	}
-	if v.ETag != "" {
-		out.ETag = &v.ETag
-	}
-	for _, b := range v.Blocks {
-		out.Blocks = append(out.Blocks, adminv2.ObjectBlock{PartNumber: b.Part, Offset: b.Offset, Hash: b.Hash.String(), Size: b.Size})
-	}
-	return out
+	v.Encrypted, v.Headers, v.Blocks = v.Metadata.Lock+v.Metadata.Seal != "", headers(v.Metadata), NonNil(v.Blocks)
+	return v.ObjectVersion
 }
 
 // headers writes metadata as the headers of S3 that it came in.

@@ -1,9 +1,7 @@
 package wire
 
 import (
-	"encoding/hex"
-	"fmt"
-
+	"hangar.example/hangar.git/services/admin/internal/inspect"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/rows/record"
 )
@@ -15,11 +13,8 @@ func DescribeVersions(all []record.ObjectHead, more bool) adminv2.Versions {
 		h := &all[i]
 		v := &out.Versions[i]
 		*v = adminv2.VersionItem{VersionID: h.Name().String(), Modified: h.Modified, DeleteMarker: h.Marker, Size: h.Size, LegalHold: h.Hold == record.Held}
-		if !h.Marker && h.Seal == (record.SealID{}) { // only gateways can compute the ETag of an encrypted object
-			v.ETag = hex.EncodeToString(h.MD5[:])
-			if h.Parts > 0 {
-				v.ETag = fmt.Sprintf("%s-%d", v.ETag, h.Parts)
-			}
+		if !h.Marker {
+			v.ETag = inspect.ETag(*h)
 		}
 		if h.Retention.Mode != record.Unlocked {
 			v.RetainedUntil = &h.Retention.Until

@@ -15,6 +15,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/keyring"
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -33,16 +34,10 @@ type Ops struct {
 	Seals *keyring.Manager
 }
 
-// RemoteChange creates a replication target, or updates the target with the same URL or name. Empty
-// fields leave an existing target's values unchanged.
-type RemoteChange struct {
-	URL, Name, Region        string
-	KeyID, Secret, Authority string
-	Limit                    *allowance.Line
-	// Rule is added to the bucket, and replaces a rule with the same prefix and tags. SetRemote fills
-	// in the rule's id and destination.
-	Rule *setting.ReplicationRule
-
+// remoteChange creates a replication target, or updates the target with the same URL or name. Empty
+// fields stay unchanged.
+type remoteChange struct {
+	adminv2.ReplicationTargetChange
 	// identity is the identity that the target reported to probeRemote.
 	identity replication.Identity
 }
@@ -64,7 +59,8 @@ type RemoteSet struct {
 // SetRemote creates or updates a replication target. New credentials, a new region or new CA
 // certificates are tested against the target first. Errors: Invalid, also if the target cannot be
 // used; NotFound.
-func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, in RemoteChange) (set RemoteSet, err error) {
+func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, change adminv2.ReplicationTargetChange) (set RemoteSet, err error) {
+	in := remoteChange{ReplicationTargetChange: change}
 	if err := o.Require(ctx, feature.Replicas, "Replication of a bucket"); err != nil {
 		return set, err
 	}
@@ -76,7 +72,7 @@ func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, in RemoteChange
 	if err != nil {
 		return set, err
 	}
-	if in.Secret != "" || in.Region != "" || in.Authority != "" {
+	if in.SecretAccessKey != "" || in.Region != "" || in.Authority != "" {
 		if err := o.probeRemote(ctx, b, r, &in, &set); err != nil {
 			return set, err
 		}
@@ -95,22 +91,22 @@ func (o *Ops) SetRemote(ctx context.Context, id object.BucketID, in RemoteChange
 }
 
 // putRemote applies the change to a bucket's record, and returns the target within that record.
-func (o *Ops) putRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Remote, error) {
+func (o *Ops) putRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, error) {
 	r, err := o.findOrAddRemote(b, in)
 	switch {
 	case err != nil:
 		return nil, err
-	case (in.KeyID == "") != (in.Secret == "") || in.Secret == "" && r.Secret == "":
+	case (in.AccessKeyID == "") != (in.SecretAccessKey == "") || in.SecretAccessKey == "" && r.Secret == "":
 		return nil, fault.New(fault.Invalid, "specify an access key of the other store, and its secret")
-	case len(in.KeyID) > catalog.MaxRemoteKey || len(in.Secret) > catalog.MaxRemoteKey || len(in.Authority) > catalog.MaxAuthority:
+	case len(in.AccessKeyID) > catalog.MaxRemoteKey || len(in.SecretAccessKey) > catalog.MaxRemoteKey || len(in.Authority) > catalog.MaxAuthority:
 		return nil, fault.New(fault.Invalid, "a key and its secret have at most %d bytes each, certificates %d KiB", catalog.MaxRemoteKey, catalog.MaxAuthority>>10)
-	case !catalog.ValidRemoteCredential(in.KeyID) || !catalog.ValidRemoteCredential(in.Secret):
+	case !catalog.ValidRemoteCredential(in.AccessKeyID) || !catalog.ValidRemoteCredential(in.SecretAccessKey):
 		return nil, fault.New(fault.Invalid, "a key and its secret are ASCII, without spaces")
 	case !catalog.RemoteRegion.MatchString(in.Region):
 		return nil, fault.New(fault.Invalid, "%.100q is not a valid region name", in.Region)
 	}
 	r.Region, r.Authority = cmp.Or(in.Region, r.Region), cmp.Or(in.Authority, r.Authority)
-	r.KeyID, r.Secret = cmp.Or(in.KeyID, r.KeyID), cmp.Or(in.Secret, r.Secret)
+	r.KeyID, r.Secret = cmp.Or(in.AccessKeyID, r.KeyID), cmp.Or(in.SecretAccessKey, r.Secret)
 	r.Identity = cmp.Or(string(in.identity), r.Identity)
 	if in.Limit != nil {
 		r.Limit = allowance.Line{TimeZone: in.Limit.TimeZone, Send: in.Limit.Send}
@@ -121,10 +117,11 @@ func (o *Ops) putRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Remote, e
 	if in.Rule == nil {
 		return r, nil
 	}
-	return r, putRule(b, r, *in.Rule)
+	c := in.Rule
+	return r, putRule(b, r, setting.ReplicationRule{Prefix: c.Prefix, Tags: c.Tags, OnlyNew: c.OnlyNew, Markers: c.Markers, Deletes: c.Deletes, StorageClass: c.StorageClass})
 }
 
-func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *RemoteChange) (*catalog.Remote, error) {
+func (o *Ops) findOrAddRemote(b *catalog.Bucket, in *remoteChange) (*catalog.Remote, error) {
 	if in.URL == "" {
 		return findRemote(b, in.Name)
 	}
@@ -203,8 +200,8 @@ func putRule(b *catalog.Bucket, r *catalog.Remote, rule setting.ReplicationRule)
 const probeTimeout = 25 * time.Second
 
 // probeRemote tests a replication target. It stores the replication mode and the limitations in the
-// RemoteSet, and stores the region that the target reports in the RemoteChange.
-func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Remote, in *RemoteChange, set *RemoteSet) (err error) {
+// RemoteSet, and stores the region that the target reports in the remoteChange.
+func (o *Ops) probeRemote(ctx context.Context, b *catalog.Bucket, r *catalog.Remote, in *remoteChange, set *RemoteSet) (err error) {
 	defer func() {
 		if _, ok := errors.AsType[*remote.Error](err); ok {
 			err = fault.New(fault.Invalid, "%s cannot be used: %v", r.URL(), err)

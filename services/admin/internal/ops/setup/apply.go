@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/iam"
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -35,18 +36,13 @@ func (o *Ops) ApplySnapshot(ctx context.Context) (s ApplySnapshot, err error) {
 	return s, err
 }
 
-// AppliedChange updates the list of the parts of a bucket or access key that each `hangar apply`
-// file has created. The list is stored in the record of the bucket or access key.
-type AppliedChange struct {
-	File        string
-	Add, Remove []string
-}
-
 // maxAppliedBytes bounds the list of parts that `hangar apply` has created, because every process
 // holds all control state records in memory.
 const maxAppliedBytes = 256 << 10
 
-func (c AppliedChange) apply(applied *map[string]string) error {
+// markApplied updates the list of the parts of a bucket or access key that each `hangar apply` file
+// has created.
+func markApplied(c adminv2.AppliedChange, applied *map[string]string) error {
 	next := map[string]string{}
 	maps.Copy(next, *applied)
 	maps.DeleteFunc(next, func(part, file string) bool { return file == c.File && slices.Contains(c.Remove, part) })
@@ -69,14 +65,14 @@ func (c AppliedChange) apply(applied *map[string]string) error {
 
 // MarkBucket records the parts of a bucket that a `hangar apply` file has created. No request
 // depends on this information, so MarkBucket does not wait for other processes to apply the change.
-func (o *Ops) MarkBucket(ctx context.Context, id object.BucketID, c AppliedChange) error {
-	_, _, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error { return c.apply(&b.Applied) })
+func (o *Ops) MarkBucket(ctx context.Context, id object.BucketID, c adminv2.AppliedChange) error {
+	_, _, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error { return markApplied(c, &b.Applied) })
 	return err
 }
 
 // MarkKey is MarkBucket for an access key.
-func (o *Ops) MarkKey(ctx context.Context, id string, c AppliedChange) error {
-	_, _, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error { return c.apply(&k.Applied) })
+func (o *Ops) MarkKey(ctx context.Context, id string, c adminv2.AppliedChange) error {
+	_, _, err := o.Store.UpdateKey(ctx, id, func(k *catalog.Key) error { return markApplied(c, &k.Applied) })
 	return err
 }
 
