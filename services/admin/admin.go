@@ -187,6 +187,12 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	if deps.Registry == nil {
 		deps.Registry = prometheus.NewRegistry()
 	}
+	if deps.Now == nil {
+		deps.Now = time.Now
+	}
+	if deps.Warn == nil {
+		deps.Warn = func(string, func() []string) {}
+	}
 	if deps.Control == nil {
 		deps.Control = deps.Conn
 	}
@@ -198,11 +204,9 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		}
 	}
 	s := &Service{cfg: cfg, deps: deps, store: store, fleet: newFleet(deps.Conn, deps.Mirror), ready: make(chan struct{})}
-	if deps.Warn != nil {
-		deps.Warn("clocks", s.fleet.clockSkewWarnings)
-		deps.Warn("nats", s.fleet.lameServers)
-		deps.Warn("workers", s.fleet.missingGatewayWorkers)
-	}
+	deps.Warn("clocks", s.fleet.clockSkewWarnings)
+	deps.Warn("nats", s.fleet.lameServers)
+	deps.Warn("workers", s.fleet.missingGatewayWorkers)
 	s.drive = coordinator.New(coordinator.Options{
 		Store: store, Mirror: deps.Mirror, Caller: deps.Conn, Node: deps.Conn.Node(), Log: deps.Log,
 	})
@@ -215,9 +219,6 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	}
 	if deps.Machines == nil {
 		deps.Machines = joinServers{s.fleet}
-	}
-	if deps.Now == nil {
-		deps.Now = time.Now
 	}
 	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, MaxLevel: cfg.MaxLevel}
 	s.ops = controlplane.New(cluster, controlplane.Options{

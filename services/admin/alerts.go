@@ -18,9 +18,7 @@ func (s *Service) watchProblems(g *lifecycle.Group) {
 	if len(s.Alerts()) > 0 {
 		interval = s.cfg.Alerts.Delay
 	}
-	if s.deps.Warn != nil {
-		s.deps.Warn("alerts", s.alerts.Warnings)
-	}
+	s.deps.Warn("alerts", s.alerts.Warnings)
 	g.Go("problems", func(ctx context.Context) error { return list.Watch(ctx, interval) })
 	g.Go("alerts", func(ctx context.Context) error {
 		return s.alerts.Run(ctx, alerts.Source{

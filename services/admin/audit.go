@@ -3,7 +3,6 @@ package admin
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -52,16 +51,10 @@ func (s *Service) newAuditor() *auditor.Auditor {
 	if s.deps.Rows == nil {
 		return nil
 	}
-	o := auditor.Options{
+	a := auditor.New(auditor.Options{
 		Rows: s.deps.Rows, View: s.deps.Mirror.View, Dir: s.deps.Dir, Targets: s.cfg.Audit.Targets, Stored: s.SendEvents, Now: s.deps.Now, Log: s.deps.Log,
-	}
-	if o.Now == nil {
-		o.Now = time.Now
-	}
-	a := auditor.New(o)
-	if s.deps.Warn != nil {
-		s.deps.Warn("audit", a.Warnings)
-	}
+	})
+	s.deps.Warn("audit", a.Warnings)
 	s.deps.Registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "hangar_audit_changes_lost_total", Help: "Changes that are missing from the audit log, because too many entries waited to be stored.",
 	}, func() float64 { return float64(a.Lost()) }))

@@ -28,9 +28,7 @@ func (s *Service) setUpEvents() error {
 		s.deps.Registry.MustRegister(eventMetrics{s.notify})
 	}
 	s.deps.Registry.MustRegister(unknown)
-	if s.deps.Warn != nil {
-		s.deps.Warn("events", warnings)
-	}
+	s.deps.Warn("events", warnings)
 	return nil
 }
 

@@ -137,14 +137,7 @@ func (f *fleet) Look(ctx context.Context) {
 
 // doubtful reports whether somebody counts as up who did not answer last time.
 func (f *fleet) doubtful() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, s := range f.seen {
-		if !s.silent.IsZero() && s.up(time.Now()) {
-			return true
-		}
-	}
-	return false
+	return len(f.those(func(s sighting) bool { return !s.silent.IsZero() && s.up(time.Now()) })) > 0
 }
 
 // list asks who is there and remembers the answers.

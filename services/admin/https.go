@@ -30,9 +30,7 @@ func (s *Service) withHTTPS(g *lifecycle.Group, l net.Listener, conf *tls.Config
 			Supported: func() error { return s.deps.Mirror.View().Cluster.Require(feature.Replicas, "HANGAR_TLS_DOMAIN") },
 		})
 		g.Go("certificates", m.Run)
-		if s.deps.Warn != nil {
-			s.deps.Warn("https", m.Warnings)
-		}
+		s.deps.Warn("https", m.Warnings)
 		conf = m.TLSConfig(conf)
 	}
 	if conf == nil {

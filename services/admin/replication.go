@@ -42,9 +42,7 @@ func (s *Service) watchReplication(ctx context.Context) error {
 	w := &replicationWatch{ops: s.ops}
 	s.deps.Registry.MustRegister(w)
 	defer s.deps.Registry.Unregister(w)
-	if s.deps.Warn != nil {
-		s.deps.Warn("replication", w.warn)
-	}
+	s.deps.Warn("replication", w.warn)
 	var seen *control.View
 	var buckets []*catalog.Bucket
 	for {

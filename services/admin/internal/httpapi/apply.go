@@ -96,13 +96,3 @@ func setKeySecret(c call, in adminv2.KeySecret) (done adminv2.Done, _ error) {
 	}
 	return done, c.applied(set(c.ctx, in.AccessKeyID, in.SecretAccessKey))
 }
-
-func checkBatch(c call, in adminv2.PermissionBatch) error {
-	if len(in.MoreAccessKeyIDs) > 0 && c.Query(withKeyPolicy.Name) == "true" {
-		return invalid("moreAccessKeyIds cannot be combined with " + withKeyPolicy.Name)
-	}
-	if !in.Fits() {
-		return invalid("moreAccessKeyIds is too long: send several requests")
-	}
-	return nil
-}

@@ -199,21 +199,26 @@ func parseSettings(in adminv2.BucketUpdate, there setting.Lifecycle) (changes []
 	return changes, err
 }
 
-func checkPermissions(in adminv2.PermissionChange) error {
+// parsePermissions validates a change of permissions, and returns its bucket.
+func parsePermissions(c call, in adminv2.PermissionBatch) (object.BucketID, error) {
+	id, err := parseBucket(in.BucketID)
 	switch {
+	case err != nil:
+		return id, err
 	case in.AccessKeyID == "":
-		return invalid("accessKeyId is required")
+		return id, invalid("accessKeyId is required")
 	case in.Permissions == nil:
-		return invalid("specify permissions, such as {\"read\": true}")
+		return id, invalid("specify permissions, such as {\"read\": true}")
+	case len(in.MoreAccessKeyIDs) > 0 && c.Query(withKeyPolicy.Name) == "true":
+		return id, invalid("moreAccessKeyIds cannot be combined with " + withKeyPolicy.Name)
+	case !in.Fits():
+		return id, invalid("moreAccessKeyIds is too long: send several requests")
 	}
-	return nil
+	return id, nil
 }
 
 func allowBucketKey(c call, in adminv2.PermissionBatch) (none adminv2.BucketInfo, _ error) {
-	id, err := parseBucket(in.BucketID)
-	if err == nil {
-		err = cmp.Or(checkPermissions(in.PermissionChange), checkBatch(c, in))
-	}
+	id, err := parsePermissions(c, in)
 	if err != nil {
 		return none, err
 	}
@@ -222,10 +227,7 @@ func allowBucketKey(c call, in adminv2.PermissionBatch) (none adminv2.BucketInfo
 }
 
 func denyBucketKey(c call, in adminv2.PermissionBatch) (none adminv2.BucketInfo, _ error) {
-	id, err := parseBucket(in.BucketID)
-	if err == nil {
-		err = cmp.Or(checkPermissions(in.PermissionChange), checkBatch(c, in))
-	}
+	id, err := parsePermissions(c, in)
 	if err == nil && c.s.ops.View().Key(in.AccessKeyID) == nil {
 		err = catalog.NoSuchKey(in.AccessKeyID)
 	}

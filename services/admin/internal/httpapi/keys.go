@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/keys"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
@@ -118,10 +119,7 @@ func createKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 		change.Name = new("Unnamed key")
 	}
 	k, receipt, err := c.s.ops.Keys.CreateKey(c.ctx, change)
-	if err := c.applied(receipt, err); err != nil {
-		return none, err
-	}
-	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), true), nil
+	return changedKey(c, k, true, receipt, err)
 }
 
 // minSecret is how long the secret of an imported key is at least. Keys from before that
@@ -136,10 +134,7 @@ func importKey(c call, in adminv2.KeyImport) (none adminv2.KeyInfo, _ error) {
 		in.Name = new("Imported key")
 	}
 	k, receipt, err := c.s.ops.Keys.ImportKey(c.ctx, in.AccessKeyID, in.SecretAccessKey, *in.Name, in.UnlessDeleted)
-	if err := c.applied(receipt, err); err != nil {
-		return none, err
-	}
-	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), false), nil
+	return changedKey(c, k, false, receipt, err)
 }
 
 func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
@@ -161,4 +156,12 @@ func updateKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 
 func deleteKey(c call, _ nothing) (nothing, error) {
 	return nothing{}, c.applied(c.s.ops.Keys.DeleteKey(c.ctx, c.Query("id")))
+}
+
+// changedKey answers a change of an access key with the key's new state.
+func changedKey(c call, k *catalog.Key, withSecret bool, r ops.Receipt, err error) (none adminv2.KeyInfo, _ error) {
+	if err := c.applied(r, err); err != nil {
+		return none, err
+	}
+	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), withSecret), nil
 }

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"time"
 
-	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
@@ -22,16 +21,10 @@ func renewKey(c call, in adminv2.KeyRenewal) (none adminv2.KeyInfo, _ error) {
 		keep = time.Duration(*s) * time.Second
 	}
 	k, receipt, err := c.s.ops.Keys.RenewKey(c.ctx, c.Query("id"), keep)
-	if err := c.applied(receipt, err); err != nil {
-		return none, err
-	}
-	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), true), nil
+	return changedKey(c, k, true, receipt, err)
 }
 
 func endOldSecret(c call, _ nothing) (none adminv2.KeyInfo, _ error) {
 	k, receipt, err := c.s.ops.Keys.EndOldSecret(c.ctx, c.Query("id"))
-	if err := c.applied(receipt, err); err != nil {
-		return none, err
-	}
-	return wire.DescribeKey(c.s.ops.View(), k, c.s.ops.Now(), false), nil
+	return changedKey(c, k, false, receipt, err)
 }

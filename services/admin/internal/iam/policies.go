@@ -87,21 +87,14 @@ func (m *Manager) NamedPolicies() map[string]*catalog.NamedPolicy {
 // policyNames returns the names of the policies that are attached to an access key or to the key's
 // enabled groups.
 func (r *resolver) policyNames(k *catalog.Key) []string {
-	names := map[string]bool{}
+	var names []string
 	if k.Account != nil {
-		for _, name := range k.Account.Policies {
-			names[name] = true
-		}
+		names = slices.Clone(k.Account.Policies)
 	}
-	for _, g := range r.groups {
-		if g.Disabled || !slices.Contains(g.Members, k.ID) {
-			continue
-		}
-		for _, name := range g.Policies {
-			names[name] = true
-		}
+	for _, group := range r.groupsOf(k) {
+		names = append(names, r.groups[group].Policies...)
 	}
-	return slices.Sorted(maps.Keys(names))
+	return sortedSet(names)
 }
 
 // applyTo computes the effective policy of a key, and stores it in the key.

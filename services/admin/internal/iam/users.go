@@ -1,6 +1,7 @@
 package iam
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -108,7 +109,7 @@ type ServiceAccount struct {
 	Limit **policy.Document
 }
 
-func (c ServiceAccount) apply(k *catalog.Key, now time.Time) error {
+func (c ServiceAccount) apply(k *catalog.Key, now time.Time) {
 	if c.Secret != nil && *c.Secret != k.Secret {
 		k.Secret, k.Former, k.Renewed = *c.Secret, nil, now.UTC()
 	}
@@ -129,7 +130,6 @@ func (c ServiceAccount) apply(k *catalog.Key, now time.Time) error {
 	if c.Disabled != nil {
 		k.Disable(*c.Disabled, now)
 	}
-	return nil
 }
 
 // CreateServiceAccount creates a service account for the given parent user. A missing id or secret
@@ -148,13 +148,8 @@ func (m *Manager) CreateServiceAccount(ctx context.Context, parent, id string, c
 	case p.Parent != "":
 		return nil, fault.New(fault.Invalid, "%s acts as %s: create the access key for %s", parent, p.Parent, p.Parent)
 	}
-	k := catalog.Key{ID: id, Secret: catalog.NewSecret(), Parent: parent, Created: m.Now().UTC()}
-	if id == "" {
-		k.ID = catalog.NewKeyID()
-	}
-	if err := c.apply(&k, m.Now()); err != nil {
-		return nil, err
-	}
+	k := catalog.Key{ID: cmp.Or(id, catalog.NewKeyID()), Secret: catalog.NewSecret(), Parent: parent, Created: m.Now().UTC()}
+	c.apply(&k, m.Now())
 	if err := v.NewKeyName(k.ID, k.Name); err != nil {
 		return nil, err
 	}
@@ -191,7 +186,8 @@ func (m *Manager) UpdateServiceAccount(ctx context.Context, id string, c Service
 		if k.Parent == "" {
 			return catalog.NoSuchKey(id)
 		}
-		return c.apply(k, m.Now())
+		c.apply(k, m.Now())
+		return nil
 	})
 	return m.done(ctx, rev, err)
 }

@@ -2,6 +2,7 @@ package minioapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -219,10 +220,7 @@ func (c *call) accountsOf(user string) []account {
 }
 
 func listAccounts(c *call) (any, error) {
-	user := c.arg("user")
-	if user == "" {
-		user = c.caller.ID
-	}
+	user := cmp.Or(c.arg("user"), c.caller.ID)
 	if err := c.mayManage(user); err != nil {
 		return nil, err
 	}

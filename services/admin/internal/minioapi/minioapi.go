@@ -70,12 +70,12 @@ var operations = map[string]operation{
 	"GET groups":               listGroups,
 	"PUT set-group-status":     setGroupStatus,
 
-	"PUT set-bucket-quota": setQuota,
-	"GET get-bucket-quota": getQuota,
+	"PUT set-bucket-quota": onBucket(setQuota),
+	"GET get-bucket-quota": onBucket(getQuota),
 
-	"PUT set-remote-target":       setRemoteTarget,
-	"GET list-remote-targets":     listRemoteTargets,
-	"DELETE remove-remote-target": removeRemoteTarget,
+	"PUT set-remote-target":       onBucket(setRemoteTarget),
+	"GET list-remote-targets":     onBucket(listRemoteTargets),
+	"DELETE remove-remote-target": onBucket(removeRemoteTarget),
 }
 
 // Manage implements adminapi.Management.
@@ -99,8 +99,8 @@ func (a API) Manage(ctx context.Context, in adminapi.ManagementCall) (adminapi.M
 	status := http.StatusOK
 	if err != nil {
 		status, out = describe(err)
-	} else if none, ok := out.(noContent); ok {
-		return adminapi.ManagementAnswer{Status: none.status()}, nil
+	} else if _, ok := out.(noContent); ok {
+		return adminapi.ManagementAnswer{Status: http.StatusNoContent}, nil
 	}
 	if out == nil {
 		return adminapi.ManagementAnswer{Status: status}, nil
@@ -123,14 +123,22 @@ func (c *call) mayManage(user string) error {
 // noContent is the result of commands for which MinIO's clients expect status 204.
 type noContent struct{}
 
-func (noContent) status() int { return http.StatusNoContent }
-
 // body decodes the JSON body of the call.
 func body[T any](c *call) (v T, err error) {
 	if err := json.Unmarshal(c.in.Body, &v); err != nil {
 		return v, fault.New(fault.Invalid, "the body is not a JSON document of the expected type")
 	}
 	return v, nil
+}
+
+// onBucket passes the bucket that a call names to its handler.
+func onBucket(do func(*call, *catalog.Bucket) (any, error)) operation {
+	return func(c *call) (any, error) {
+		if b := c.view.Resolve(c.caller, c.arg("bucket")); b != nil {
+			return do(c, b)
+		}
+		return nil, catalog.NoSuchBucket(c.arg("bucket"))
+	}
 }
 
 // arg returns a query parameter of the call.

@@ -29,19 +29,11 @@ func listPolicies(c *call) (any, error) {
 	return all, nil
 }
 
-func (c *call) policy(name string) (*catalog.NamedPolicy, error) {
+func policyInfo(c *call) (any, error) {
+	name := c.arg("name")
 	p := c.Ops.IAM.NamedPolicies()[name]
 	if p == nil {
 		return nil, fault.Wrap(fault.NotFound, catalog.ErrNoSuchPolicy, "%q", name)
-	}
-	return p, nil
-}
-
-func policyInfo(c *call) (any, error) {
-	name := c.arg("name")
-	p, err := c.policy(name)
-	if err != nil {
-		return nil, err
 	}
 	if c.arg("v") != "2" {
 		return p.Text, nil

@@ -18,20 +18,7 @@ type quota struct {
 	Type     string `json:"quotatype,omitempty"`
 }
 
-func (c *call) bucket() (*catalog.Bucket, error) {
-	name := c.arg("bucket")
-	b := c.view.Resolve(c.caller, name)
-	if b == nil {
-		return nil, catalog.NoSuchBucket(name)
-	}
-	return b, nil
-}
-
-func setQuota(c *call) (any, error) {
-	b, err := c.bucket()
-	if err != nil {
-		return nil, err
-	}
+func setQuota(c *call, b *catalog.Bucket) (any, error) {
 	in, err := body[quota](c)
 	if err != nil {
 		return nil, err
@@ -49,10 +36,9 @@ func setQuota(c *call) (any, error) {
 	return nil, err
 }
 
-func getQuota(c *call) (any, error) {
-	b, err := c.bucket()
-	if err != nil || b.MaxBytes == nil {
-		return quota{}, err
+func getQuota(c *call, b *catalog.Bucket) (any, error) {
+	if b.MaxBytes == nil {
+		return quota{}, nil
 	}
 	most := uint64(max(*b.MaxBytes, 0))
 	return quota{Quota: most, Size: most, Type: "hard"}, nil

@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/allowance"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
@@ -34,11 +35,7 @@ type remoteTarget struct {
 
 const forReplication = "replication"
 
-func setRemoteTarget(c *call) (any, error) {
-	b, err := c.bucket()
-	if err != nil {
-		return nil, err
-	}
+func setRemoteTarget(c *call, b *catalog.Bucket) (any, error) {
 	in, err := body[remoteTarget](c)
 	switch {
 	case err != nil:
@@ -66,11 +63,7 @@ func setRemoteTarget(c *call) (any, error) {
 	return set.Remote.ARN(), nil
 }
 
-func listRemoteTargets(c *call) (any, error) {
-	b, err := c.bucket()
-	if err != nil {
-		return nil, err
-	}
+func listRemoteTargets(c *call, b *catalog.Bucket) (any, error) {
 	all := []remoteTarget{}
 	for i := range b.Remotes {
 		r := &b.Remotes[i]
@@ -95,18 +88,15 @@ func listRemoteTargets(c *call) (any, error) {
 	return all, nil
 }
 
-func removeRemoteTarget(c *call) (any, error) {
-	b, err := c.bucket()
-	if err != nil {
-		return nil, err
-	}
+func removeRemoteTarget(c *call, b *catalog.Bucket) (any, error) {
 	r := b.Destination(c.arg("arn"))
 	if r == nil {
 		return nil, fault.New(fault.Invalid, "the bucket has no such remote target")
 	}
 	// mc asks to remove the replication target after each rule that it removes. A target that still
 	// has other rules is kept.
-	if _, err = c.Ops.Remotes.RemoveRemote(c.ctx, b.ID, r.ID, false); fault.Is(err, fault.Conflict) {
+	_, err := c.Ops.Remotes.RemoveRemote(c.ctx, b.ID, r.ID, false)
+	if fault.Is(err, fault.Conflict) {
 		err = nil
 	}
 	return noContent{}, err

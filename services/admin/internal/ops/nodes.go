@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -243,17 +244,8 @@ func (a *Answers[T]) lacking() (n int) {
 
 // leaveOut drops the nodes that do not have what was asked for.
 func (a *Answers[T]) leaveOut() {
-	lacking := map[object.NodeID]bool{}
-	for id, err := range a.Failed {
-		if fault.Is(err, fault.NotImplemented) {
-			lacking[id] = true
-		}
-	}
-	if len(lacking) == len(a.Success)+len(a.Failed) {
-		return
-	}
-	for id := range lacking {
-		delete(a.Failed, id)
+	if a.lacking() < len(a.Success)+len(a.Failed) {
+		maps.DeleteFunc(a.Failed, func(_ object.NodeID, err error) bool { return fault.Is(err, fault.NotImplemented) })
 	}
 }
 

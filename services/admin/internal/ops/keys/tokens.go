@@ -17,11 +17,8 @@ func changeToken(c adminv2.TokenChange, t *catalog.Token) error {
 	if c.Name != nil {
 		t.Name = *c.Name
 	}
-	if c.Expiration != nil {
+	if c.Expiration != nil || c.NeverExpires {
 		t.Expiration = c.Expiration
-	}
-	if c.NeverExpires {
-		t.Expiration = nil
 	}
 	if c.Scope != nil {
 		t.Scope = *c.Scope
