@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -173,10 +174,7 @@ func (f *fleet) list(ctx context.Context, silence time.Duration) ([]nodeapi.Node
 	if silence >= enough { // else some may have had no time to answer
 		for k, s := range f.seen {
 			if _, here := fresh[k]; !here && s.silent.IsZero() {
-				select {
-				case f.missed <- struct{}{}:
-				default:
-				}
+				patience.Wake(f.missed)
 			}
 			f.seen[k] = s.missed(asked)
 		}

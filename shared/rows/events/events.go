@@ -267,10 +267,7 @@ func (c Change) withVersionID(h *record.ObjectHead) Change {
 }
 
 func (t *Teller) recordCreation(h *record.ObjectHead, content []byte) error {
-	event := t.on.Event
-	if event == "" {
-		event = Put
-	}
+	event := cmp.Or(t.on.Event, Put)
 	t.changes = []Change{t.change(event).withVersionID(h).withSizeAndETag(h)}
 	return t.changes[0].addMetadata(h, content)
 }

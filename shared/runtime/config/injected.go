@@ -2,6 +2,7 @@ package config
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -32,10 +33,5 @@ func injected(variable string, environ []string) bool {
 	if !ok {
 		return false
 	}
-	for _, e := range environ {
-		if strings.HasPrefix(e, alias+"_NAME=") && ofLink.MatchString(e) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(environ, func(e string) bool { return strings.HasPrefix(e, alias+"_NAME=") && ofLink.MatchString(e) })
 }

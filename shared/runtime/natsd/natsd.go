@@ -329,10 +329,7 @@ func splitListen(addr string) (host string, port int, err error) {
 	if port, err = strconv.Atoi(p); err != nil || port < 0 || port > 65535 {
 		return "", 0, fmt.Errorf("nats: listen address %q: port must be 0 to 65535", addr)
 	}
-	if port == 0 {
-		port = server.RANDOM_PORT
-	}
-	return host, port, nil
+	return host, cmp.Or(port, server.RANDOM_PORT), nil
 }
 
 // lockDir creates dir, checks that it can be written and keeps other servers

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -142,9 +143,7 @@ func (b *Bucket) removeProbe(ctx context.Context, o *Object, versionID string, m
 	if o.Replica != nil {
 		h = (&Replica{}).header()
 	}
-	for name, values := range more {
-		h[name] = values
-	}
+	maps.Copy(h, more)
 	err := b.delete(ctx, o.Key, versionID, h)
 	if versionID != "" && o.Replica == nil && (err == nil || Unsupported(err) || Code(err) == "InvalidArgument") {
 		// Garage and R2 report version ids without having versioning.

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,20 +79,14 @@ type Options struct {
 }
 
 func (o *Options) setDefaults() {
-	if o.Workers == 0 {
-		o.Workers = 256
-	}
-	if o.Queue == 0 {
-		o.Queue = 1024
-	}
+	o.Workers = cmp.Or(o.Workers, 256)
+	o.Queue = cmp.Or(o.Queue, 1024)
 	if o.QueueBytes == 0 {
 		if o.QueueBytes = 256 << 20; o.Detached {
 			o.QueueBytes = 40 << 20
 		}
 	}
-	if o.Timeout == 0 {
-		o.Timeout = 10 * time.Second
-	}
+	o.Timeout = cmp.Or(o.Timeout, 10*time.Second)
 	if o.Observe == nil {
 		o.Observe = func(string) func(time.Duration, error) { return func(time.Duration, error) {} }
 	}

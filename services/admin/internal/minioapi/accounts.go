@@ -100,9 +100,7 @@ func addAccount(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if in.TargetUser == "" {
-		in.TargetUser = c.caller.ID
-	}
+	in.TargetUser = cmp.Or(in.TargetUser, c.caller.ID)
 	if err := c.mayManage(in.TargetUser); err != nil {
 		return nil, err
 	}
@@ -112,9 +110,7 @@ func addAccount(c *call) (any, error) {
 	if c.ownOnly && len(c.view.Children(c.caller.ID)) >= maxOwnAccounts {
 		return nil, fault.New(fault.Invalid, "a user can create at most %d service accounts: remove some first", maxOwnAccounts)
 	}
-	if in.Description == "" {
-		in.Description = in.Comment
-	}
+	in.Description = cmp.Or(in.Description, in.Comment)
 	set := iam.ServiceAccount{Name: &in.Name, Expiration: normalizeExpiry(in.Expiration), Limit: &limit}
 	if in.SecretKey != "" {
 		set.Secret = &in.SecretKey

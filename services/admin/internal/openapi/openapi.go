@@ -6,6 +6,7 @@ package openapi
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"reflect"
 	"slices"
@@ -166,9 +167,7 @@ func (t *types) schemas() (object, error) {
 // write returns the schema of r, with references to named types other than self.
 func (t *types) write(r, self reflect.Type) (*jsonschema.Schema, error) {
 	known := map[reflect.Type]*jsonschema.Schema{}
-	for k, s := range t.whole {
-		known[k] = s
-	}
+	maps.Copy(known, t.whole)
 	for k, s := range t.refs {
 		if k != self {
 			known[k] = s

@@ -7,11 +7,13 @@ package changes
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -184,12 +186,7 @@ func (w *Watcher) wake() {
 }
 
 func (w *Watcher) concerned(sorts []string) bool {
-	for _, s := range sorts {
-		if w.concern(s) {
-			return true
-		}
-	}
-	return len(sorts) == 0
+	return len(sorts) == 0 || slices.ContainsFunc(sorts, w.concern)
 }
 
 // Waiting counts who waits.
@@ -230,10 +227,7 @@ func (h *Hub) Run(ctx context.Context) error {
 
 // lookAgain has all look again soon.
 func (h *Hub) lookAgain() {
-	select {
-	case h.again <- struct{}{}:
-	default: // asked for already
-	}
+	patience.Wake(h.again)
 }
 
 func (h *Hub) wake(due func(slot int) bool) {

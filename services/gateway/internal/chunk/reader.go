@@ -16,6 +16,7 @@ import (
 	"errors"
 	"hash"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -255,12 +256,7 @@ func (r *Reader) trailerLine() (string, error) {
 }
 
 func (r *Reader) has(name string) bool {
-	for _, t := range r.trailers {
-		if t.Name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.trailers, func(t Trailer) bool { return t.Name == name })
 }
 
 // blank reads the line end that closes a chunk or the body.

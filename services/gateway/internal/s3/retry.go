@@ -8,6 +8,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // failover is the length of the outage that an AWS SDK with default settings must survive by
@@ -38,10 +39,5 @@ func (r *request) delayLastRetry(elapsed time.Duration) {
 	if _, err := fmt.Sscanf(r.req.Header("Amz-Sdk-Request"), "attempt=%d; max=%d", &attempt, &limit); err != nil || attempt != limit-1 {
 		return
 	}
-	timer := time.NewTimer(failover - elapsed)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-r.ctx.Done():
-	}
+	patience.Doze(r.ctx, failover-elapsed, nil)
 }

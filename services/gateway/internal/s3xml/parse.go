@@ -126,10 +126,5 @@ func (t *limitedTokens) Token() (xml.Token, error) {
 
 // Blank reports whether b contains only XML white space.
 func Blank(b []byte) bool {
-	for _, c := range b {
-		if c != ' ' && c != '\t' && c != '\n' && c != '\r' {
-			return false
-		}
-	}
-	return true
+	return len(bytes.TrimLeft(b, " \t\n\r")) == 0
 }

@@ -6,6 +6,7 @@ package watch
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -252,10 +253,6 @@ func (h *Hub) End() {
 func (h *Hub) expireInterest() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for b, until := range h.remoteInterest {
-		if time.Now().After(until) {
-			delete(h.remoteInterest, b)
-		}
-	}
+	maps.DeleteFunc(h.remoteInterest, func(_ object.BucketID, until time.Time) bool { return time.Now().After(until) })
 	h.updateCount()
 }

@@ -35,6 +35,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -196,10 +197,7 @@ func (s *Store) commit(b *kv.Batch) error {
 	}
 	s.written += at.RecordBytes()
 	if s.unsaved.Add(at.RecordBytes()) >= s.opts.CheckpointBytes {
-		select {
-		case s.wake <- struct{}{}:
-		default: // it is awake
-		}
+		patience.Wake(s.wake)
 	}
 	return nil
 }

@@ -29,6 +29,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -93,10 +94,7 @@ func (w *Worker) Left() int {
 }
 
 func (w *Worker) rouse() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	patience.Wake(w.wake)
 }
 
 // Transfer takes an order of the driver: see nodeapi. Errors: Unavailable, the node does

@@ -147,9 +147,7 @@ func (o *Options) validate() error {
 	if o.Zones == 0 {
 		o.Zones = min(3, max(o.Meta, o.Blocks))
 	}
-	if o.Region == "" {
-		o.Region = "hangar"
-	}
+	o.Region = cmp.Or(o.Region, "hangar")
 	least := min(o.Meta, o.Blocks)
 	switch {
 	case least < 1 || o.Gateways < 1:

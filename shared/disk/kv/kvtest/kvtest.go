@@ -5,9 +5,9 @@ package kvtest
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
-	"sort"
 	"testing"
 
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -282,11 +282,7 @@ func testModel(t *testing.T, s kv.Store) {
 			}
 		})
 	}
-	var want []string
-	for k := range model {
-		want = append(want, k)
-	}
-	sort.Strings(want)
+	want := slices.Sorted(maps.Keys(model))
 	if got := keys(t, s, ""); !slices.Equal(got, want) {
 		t.Fatalf("keys %q, want %q", got, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -152,10 +153,5 @@ func (m *merge) enough(runs []*run) bool {
 }
 
 func sortedNodes(all map[object.NodeID]seen) []object.NodeID {
-	nodes := make([]object.NodeID, 0, len(all))
-	for n := range all {
-		nodes = append(nodes, n)
-	}
-	slices.SortFunc(nodes, func(a, b object.NodeID) int { return bytes.Compare(a[:], b[:]) })
-	return nodes
+	return slices.SortedFunc(maps.Keys(all), func(a, b object.NodeID) int { return bytes.Compare(a[:], b[:]) })
 }

@@ -1,6 +1,7 @@
 package metatest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -273,18 +274,12 @@ func testReplicaCounters(t *testing.T, r metaapi.Replica) {
 
 func scan(t *testing.T, r metaapi.Replica, q metaapi.ScanRequest) metaapi.ScanReply {
 	t.Helper()
-	if q.Table == 0 {
-		q.Table = metaapi.Objects
-	}
+	q.Table = cmp.Or(q.Table, metaapi.Objects)
 	if q.Bucket.IsZero() {
 		q.Bucket = suiteBucket
 	}
-	if q.Limit == 0 {
-		q.Limit = 100
-	}
-	if q.MaxBytes == 0 {
-		q.MaxBytes = metaapi.MaxScanBytes
-	}
+	q.Limit = cmp.Or(q.Limit, 100)
+	q.MaxBytes = cmp.Or(q.MaxBytes, metaapi.MaxScanBytes)
 	q.Epoch = max(q.Epoch, 1)
 	reply, err := r.Scan(context.Background(), q)
 	if err != nil {

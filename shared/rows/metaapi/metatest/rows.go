@@ -4,8 +4,9 @@
 package metatest
 
 import (
+	"cmp"
 	"context"
-	"sort"
+	"slices"
 	"strings"
 	"sync"
 
@@ -194,12 +195,7 @@ func (r *Rows) keys(q metaapi.Range) []metaapi.RowKey {
 			keys = append(keys, k)
 		}
 	}
-	sort.Slice(keys, func(i, j int) bool {
-		if keys[i].Key != keys[j].Key {
-			return keys[i].Key < keys[j].Key
-		}
-		return keys[i].Sub < keys[j].Sub
-	})
+	slices.SortFunc(keys, func(a, b metaapi.RowKey) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Sub, b.Sub)) })
 	return keys
 }
 

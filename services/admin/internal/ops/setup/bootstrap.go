@@ -111,9 +111,7 @@ func (o *Ops) bootCluster(ctx context.Context, v *control.View, in BootstrapInpu
 		ID: hex.EncodeToString(id), Region: in.Region, ReplicationFactor: in.ReplicationFactor,
 		PartitionBits: in.PartitionBits, Created: o.Now().UTC(), Consistency: in.Consistency,
 	}
-	if c.PartitionBits == 0 {
-		c.PartitionBits = layout.DefaultBits
-	}
+	c.PartitionBits = cmp.Or(c.PartitionBits, layout.DefaultBits)
 	var rev catalog.Revision
 	if out.Cluster, rev, err = o.Store.CreateCluster(ctx, c); err != nil {
 		return err

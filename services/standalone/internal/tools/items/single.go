@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -138,15 +137,11 @@ func valueOf(cmd *cobra.Command, arg []string, file string) ([]byte, error) {
 	if len(arg) == 1 {
 		return []byte(arg[0]), nil
 	}
-	in := cmd.InOrStdin()
-	if file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return nil, Usage{err}
-		}
-		defer f.Close()
-		in = f
+	in, _, err := open(cmd.InOrStdin(), file)
+	if err != nil {
+		return nil, err
 	}
+	defer in.Close()
 	b, err := io.ReadAll(io.LimitReader(in, maxValue+1))
 	if err != nil {
 		return nil, err

@@ -192,11 +192,9 @@ func variableNames(c *command.CLI, cmd *cobra.Command) ([]cobra.Completion, erro
 	if err != nil {
 		return nil, err
 	}
-	names := map[string]bool{}
+	names := map[string]string{}
 	for _, variables := range m.Success {
-		for name := range variables {
-			names[name] = true
-		}
+		maps.Copy(names, variables)
 	}
 	return slices.Sorted(maps.Keys(names)), nil
 }
