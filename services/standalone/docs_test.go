@@ -2,6 +2,8 @@ package standalone
 
 import (
 	"flag"
+	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -91,7 +93,7 @@ func TestNATSTable(t *testing.T) {
 	}
 	b := strings.Builder{}
 	b.WriteString(text + mark)
-	if err := broker.WriteTable(&b); err != nil {
+	if err := writeBrokerTable(&b); err != nil {
 		t.Fatal(err)
 	}
 	if *update {
@@ -103,4 +105,22 @@ func TestNATSTable(t *testing.T) {
 	if string(have) != b.String() {
 		t.Error("docs/security.md does not match the code: run go test ./services/standalone -run NATSTable -update")
 	}
+}
+
+// writeBrokerTable writes the permissions of the NATS users in Markdown.
+func writeBrokerTable(w io.Writer) error {
+	var b strings.Builder
+	b.WriteString("| user | may | subjects | to |\n|---|---|---|---|\n")
+	for _, u := range broker.Users() {
+		for _, x := range []struct {
+			may   string
+			rules []broker.Rule
+		}{{"send", u.Publish}, {"listen", u.Subscribe}} {
+			for _, r := range x.rules {
+				fmt.Fprintf(&b, "| %s | %s | `%s` | %s |\n", u.Name, x.may, strings.Join(r.Subjects, "` `"), r.Why)
+			}
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
 }

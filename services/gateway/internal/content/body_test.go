@@ -213,7 +213,7 @@ func TestRefused(t *testing.T) {
 		{"framed with a bad length", with(framed(testBody, nil), func(s *Source) { s.Headers[0].Value = "-1" }), ErrInvalidRequest},
 		{"framed with two lengths", framed(testBody, nil, "x-amz-decoded-content-length", "1"), ErrInvalidRequest},
 		{"framed, more than the wire", with(framed(testBody, nil), func(s *Source) { s.Headers[0].Value = "100000" }), ErrIncompleteBody},
-		{"framed, less than the data", with(framed(testBody, nil), func(s *Source) { s.Headers[0].Value = "10" }), ErrMalformedChunk},
+		{"framed, less than the data", with(framed(testBody, nil), func(s *Source) { s.Headers[0].Value = "10" }), chunk.ErrMalformed},
 		{"framed length, plain body", plain(testBody, "x-amz-decoded-content-length", "1"), ErrInvalidRequest},
 	} {
 		_, _, err := read(tc.s)

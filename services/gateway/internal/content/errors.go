@@ -17,8 +17,6 @@ var (
 	// ErrMalformedTrailer: a trailer is missing, unannounced or unreadable
 	// (MalformedTrailerError).
 	ErrMalformedTrailer = chunk.ErrTrailer
-	// ErrMalformedChunk: framing that cannot be read (InvalidRequest).
-	ErrMalformedChunk = chunk.ErrMalformed
 	// ErrBadDigest: Content-MD5 or an additional checksum differs (BadDigest).
 	ErrBadDigest = errors.New("bad digest")
 	// ErrInvalidDigest: Content-MD5 cannot be read (InvalidDigest).

@@ -21,6 +21,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/audit"
+	"hangar.example/hangar.git/shared/wire/miniocrypt"
 )
 
 const (
@@ -88,7 +89,7 @@ var table = webapi.Table{
 		{Err: sigv4.ErrAccessDenied, Code: accessDenied},
 		{Err: sigv4.ErrInvalidToken, Code: accessDenied},
 		{Err: sigv4.ErrExpiredToken, Code: accessDenied},
-		{Err: errNotAuthentic, Code: webapi.NewCode("XMinioAdminConfigBadJSON", http.StatusBadRequest, "The body is not encrypted with the secret key.")},
+		{Err: miniocrypt.ErrNotAuthentic, Code: webapi.NewCode("XMinioAdminConfigBadJSON", http.StatusBadRequest, "The body is not encrypted with the secret key.")},
 	},
 	Kinds: map[fault.Kind]webapi.Code{
 		fault.Denied:         accessDenied,
@@ -163,7 +164,7 @@ func (a *API) serve(ctx context.Context, r *httpd.Request) (*httpd.Response, err
 		return nil, err
 	}
 	if encryptedCommands[command].body {
-		if call.Body, err = a.crypt(ctx, open, id.Secret, call.Body); err != nil {
+		if call.Body, err = a.crypt(ctx, miniocrypt.Open, id.Secret, call.Body); err != nil {
 			return nil, err
 		}
 	}
@@ -256,7 +257,7 @@ func (a *API) forward(ctx context.Context, call adminapi.ManagementCall, secret 
 	resp := &httpd.Response{Status: answer.Status, Body: answer.Body}
 	kind := "application/json"
 	if answer.Status == http.StatusOK && encryptedCommands[call.Command].answer {
-		if resp.Body, err = a.crypt(ctx, seal, secret, answer.Body); err != nil {
+		if resp.Body, err = a.crypt(ctx, miniocrypt.Seal, secret, answer.Body); err != nil {
 			return nil, errors.Join(fault.New(fault.Internal, "encrypt an answer"), err)
 		}
 		kind = "application/octet-stream"

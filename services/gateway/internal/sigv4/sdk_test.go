@@ -61,7 +61,7 @@ func sdkRequest(t *testing.T, key string, query url.Values, loose bool) *http.Re
 	}
 	r.URL.Path = "/bucket/" + key
 	if !loose {
-		r.URL.RawPath = EncodePath(r.URL.Path)
+		r.URL.RawPath = clientPath(r.URL.Path)
 	}
 	r.URL.RawQuery = query.Encode()
 	r.Header.Set("X-Amz-Meta-Two", " a   b ")
@@ -131,4 +131,13 @@ func TestSignerAgreesWithSDK(t *testing.T) {
 			t.Errorf("key %q:\n got %s\nwant %s", key, got, want)
 		}
 	}
+}
+
+// clientPath encodes a path as S3 clients do.
+func clientPath(path string) string {
+	var b []byte
+	for i := range len(path) {
+		b = appendEncoded(b, path[i], true)
+	}
+	return string(b)
 }

@@ -94,15 +94,6 @@ func HashPayload(body []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// EncodePath encodes a path as S3 clients do.
-func EncodePath(path string) string {
-	var b []byte
-	for i := range len(path) {
-		b = appendEncoded(b, path[i], true)
-	}
-	return string(b)
-}
-
 func encodeParam(value string) string {
 	var b []byte
 	for i := range len(value) {

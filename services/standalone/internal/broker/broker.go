@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"text/template"
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
@@ -244,22 +243,4 @@ func WriteConfig(w io.Writer, hashes map[string]string) error {
 // version, with which processes of this one do not work.
 func Outdated(config []byte) bool {
 	return bytes.HasPrefix(config, []byte("# Who may say what: the users of Hangar"))
-}
-
-// WriteTable writes the table for people, in Markdown.
-func WriteTable(w io.Writer) error {
-	var b strings.Builder
-	b.WriteString("| user | may | subjects | to |\n|---|---|---|---|\n")
-	for _, u := range Users() {
-		for _, x := range []struct {
-			may   string
-			rules []Rule
-		}{{"send", u.Publish}, {"listen", u.Subscribe}} {
-			for _, r := range x.rules {
-				fmt.Fprintf(&b, "| %s | %s | `%s` | %s |\n", u.Name, x.may, strings.Join(r.Subjects, "` `"), r.Why)
-			}
-		}
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }
