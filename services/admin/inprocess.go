@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"hangar.example/hangar.git/services/admin/internal/httpapi"
+	"hangar.example/hangar.git/shared/cluster/forward"
 )
 
 // Client returns an HTTP client that calls this process's own Admin API, at any http:// address.
@@ -12,3 +13,7 @@ func (s *Service) Client() *http.Client { return s.http.Client() }
 
 // Operations returns the HTTP method of each JSON operation of the Admin API, by name.
 func Operations() map[string]string { return httpapi.JSONMethods() }
+
+// UseGateway makes the console forward its S3 requests to a gateway in this process, instead of the
+// gateways that announce themselves.
+func (s *Service) UseGateway(e forward.Endpoint) { s.ops.UseGateway(e) }

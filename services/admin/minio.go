@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
@@ -27,4 +29,13 @@ func (s *Service) EnsureNamedKey(ctx context.Context, name string) (bool, error)
 	rev, err := s.ops.Seals.ChangeKey(ctx, adminv2.SealKeyChange{Action: adminv2.CreateSealKey, Key: name})
 	_, err = s.ops.Done(ctx, rev, err)
 	return err == nil, err
+}
+
+// Owner describes the root user, whose access key has all permissions: see Service.Own.
+type Owner = setup.Owner
+
+// Own creates or updates the root user's access key, and grants it all permissions on all buckets.
+// Call Bootstrap first.
+func (s *Service) Own(ctx context.Context, in Owner) (*catalog.Key, error) {
+	return s.ops.Setup.Own(ctx, in)
 }

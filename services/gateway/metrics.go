@@ -1,12 +1,15 @@
 package gateway
 
 import (
+	"net/http"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/internal/exemplar"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 )
 
 // metrics are those of one API. Buckets and keys are no labels.
@@ -68,4 +71,22 @@ func (m *metrics) unregister() {
 	for _, c := range m.all {
 		m.registry.Unregister(c)
 	}
+}
+
+// traffic counts the requests and bytes of all APIs.
+type traffic struct{ requests, failed, in, out atomic.Int64 }
+
+func (t *traffic) observe(o webapi.Outcome) {
+	t.requests.Add(1)
+	if o.Status >= http.StatusInternalServerError {
+		t.failed.Add(1)
+	}
+	t.in.Add(o.In)
+	t.out.Add(o.Out)
+}
+
+// Traffic returns the gateway's request and byte counts since its start.
+func (g *Gateway) Traffic() nodeapi.Traffic {
+	t := &g.traffic
+	return nodeapi.Traffic{Requests: t.requests.Load(), Failed: t.failed.Load(), BytesIn: t.in.Load(), BytesOut: t.out.Load()}
 }

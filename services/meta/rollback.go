@@ -2,12 +2,16 @@ package meta
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/process"
@@ -70,4 +74,23 @@ func WithOverride(dir string, err error) error {
 	}
 	return fault.New(fault.KindOf(err), "%s. Put the newest copy back. If no copy and no other node has newer rows, confirm that with `echo restored > %s`: see docs/operations/recovery.md",
 		what, datadir.AgeFileIn(filepath.Join(dir, rowsDir)))
+}
+
+// incarnationFile, in the data directory, holds the incarnation of its store: 8
+// random bytes. It is in no snapshot, so that a store that was restored, and
+// numbers its changes from an earlier point on, is another incarnation.
+const incarnationFile = "incarnation"
+
+// incarnation returns the incarnation of the store in a data directory. Where
+// there is none, or none that can be read, there is a new one from now on, which
+// does no harm. Errors: Denied.
+func incarnation(dir string) (uint64, error) {
+	path := filepath.Join(dir, incarnationFile)
+	if b, err := os.ReadFile(path); err == nil && len(b) == 8 {
+		return binary.BigEndian.Uint64(b), nil
+	}
+	b := make([]byte, 8)
+	_, _ = rand.Read(b) // never fails
+	err := atomicfile.Write(path, b)
+	return binary.BigEndian.Uint64(b), fault.Wrap(fault.Denied, err, "cannot write in %s", dir)
 }

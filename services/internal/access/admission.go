@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -257,4 +258,68 @@ func (a *Admission) checkOne(v Directory, k *catalog.Key, limit *policy.Document
 		return fault.Wrap(fault.NotFound, ErrNoSuchBucket, "the name %q now refers to another bucket", g.ask.Bucket)
 	}
 	return nil
+}
+
+// permissionFlags maps each Need to the flag of `hangar bucket allow` that grants it.
+var permissionFlags = map[Need]string{Any: "--read", See: "--read", Read: "--read", Write: "--write", Own: "--owner", Lift: "--owner"}
+
+// withGrantHint extends an AccessDenied error with the command that grants access, if the access
+// key has no permission at all on the bucket. The hint contains only the request's own key id and
+// bucket name, and does not depend on the bucket's policy or ACL.
+//
+// Some callers get no hint: a policy may hide whether the bucket exists, derived credentials must
+// not learn the id of their parent key, and a bucket alias that is local to one key may be the
+// global name of another bucket.
+func (a *Admission) withGrantHint(v Directory, ask *Ask, err error) error {
+	k := a.key
+	if !fault.Is(err, fault.Denied) || k == nil || k.Policy != nil || k.Account != nil || k.Token != nil || a.who.Limit != nil || a.who.Child.ID != "" || !a.who.Until.IsZero() {
+		return err
+	}
+	if _, local := k.Aliases[ask.Bucket]; local {
+		return err
+	}
+	if b := v.Resolve(k, ask.Bucket); b == nil || b.Keys[k.ID] != (catalog.Permission{}) {
+		return err
+	}
+	hint := fault.New(fault.Denied, "Access Denied: the key has no permission on this bucket. An administrator can grant it with: hangar bucket allow %s %s %s",
+		shell.Quote(ask.Bucket), shell.Quote(k.ID), permissionFlags[ask.Need])
+	return WithReason(hint, Reason(err))
+}
+
+// Newer returns control state that is newer than v, or nil if v is current. Callers use Newer
+// before they deny a request, because this process's copy of the control state may lack a recent
+// access key or permission. Errors: Unavailable, if that copy cannot be confirmed as current.
+func (s Source) Newer(ctx context.Context, v Directory) (Directory, error) {
+	if s.Fresh == nil {
+		return nil, nil
+	}
+	if err := s.Fresh(ctx); err != nil {
+		return nil, fault.Wrap(fault.Unavailable, err, "this process's control state may be out of date")
+	}
+	newest := s.View()
+	revision, _ := newest.AsOf()
+	// Any change of the control state counts: a new admin token adds an access key, but does not
+	// raise the revision number that tracks permissions.
+	if known, _ := v.AsOf(); known == revision {
+		return nil, nil
+	}
+	return newest, nil
+}
+
+// Decide calls the given function with the control state *v. If the call fails and newer control
+// state exists, Decide stores the newer state in *v and repeats the call.
+func Decide[T any](ctx context.Context, s Source, v *Directory, ask func(Directory) (T, error)) (T, error) {
+	out, err := ask(*v)
+	if err == nil {
+		return out, nil
+	}
+	newest, late := s.Newer(ctx, *v)
+	switch {
+	case late != nil:
+		return out, late
+	case newest == nil:
+		return out, err
+	}
+	*v = newest
+	return ask(newest)
 }

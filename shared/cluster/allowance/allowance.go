@@ -148,3 +148,19 @@ func (l Line) clock(now time.Time) Clock {
 	now = now.In(at)
 	return Clock(now.Hour()*60 + now.Minute())
 }
+
+// Mean returns the average rate over a day, in bits per second, on a link with the given capacity.
+func (r Rate) Mean(most int64) float64 {
+	sum := 0.0
+	for c := range Clock(day) {
+		rate := most
+		if limit := r.at(c); limit != nil {
+			rate = min(rate, *limit)
+		}
+		sum += float64(rate)
+	}
+	return sum / day
+}
+
+// Sends returns the outbound limit at the given time in bits per second, or nil if there is none.
+func (l Line) Sends(now time.Time) *int64 { return l.Send.at(l.clock(now)) }

@@ -316,3 +316,60 @@ type Ages struct {
 type Lines struct {
 	Zones map[string]allowance.Line `json:"zones,omitempty"`
 }
+
+// Secrets returns pointers to the fields that are encrypted at rest.
+func (k *Key) Secrets() []*string {
+	if k.Former != nil {
+		return []*string{&k.Secret, &k.Former.Secret}
+	}
+	return []*string{&k.Secret}
+}
+
+// Secrets returns pointers to the fields that are encrypted at rest.
+func (b *Bucket) Secrets() (all []*string) {
+	for i := range b.Remotes {
+		all = append(all, &b.Remotes[i].Secret)
+	}
+	return all
+}
+
+// ReadableFrom returns the feature level that a process must support to read the cluster record.
+func (c Cluster) ReadableFrom() feature.Level { return c.Level }
+
+// Require returns an error if the cluster has not reached the feature level l. The message begins
+// with the given subject, such as "Versioning". Errors: NotImplemented.
+func (c Cluster) Require(l feature.Level, what string) error {
+	if c.Level >= l {
+		return nil
+	}
+	if l > feature.Newest {
+		return fault.New(fault.NotImplemented, "%s is not implemented.", what)
+	}
+	return fault.New(fault.NotImplemented, "%s needs feature level %d and the cluster is at %d: upgrade all of its processes first; hangar status lists the outdated ones.", what, l, c.Level)
+}
+
+// Names in the scope of an admin token that give access to objects in the console.
+const (
+	// ScopeReadObjects allows listing and downloading in all buckets.
+	ScopeReadObjects = "ReadObjects"
+	// ScopeWriteObjects allows uploading, tagging and deleting in all buckets.
+	ScopeWriteObjects = "WriteObjects"
+	// ScopeManageObjectLock allows setting and removing legal holds, and bypassing governance retention.
+	ScopeManageObjectLock = "ManageObjectLock"
+	// ScopeKeySecrets is the operation that reveals the secrets of access keys. A token with this
+	// operation in its scope gets the same access to objects as the existing access keys.
+	ScopeKeySecrets = "GetKeyInfo"
+)
+
+// ConfiguredTokenName is the name of the configured admin token in the audit log.
+const ConfiguredTokenName = "HANGAR_ADMIN_TOKEN"
+
+// FileTokenID is the id of the stored token that represents the configured admin token at gateways,
+// which do not know the configuration of admin processes. The stored token's secret is discarded at
+// creation.
+const FileTokenID = "000000000000000000000000"
+
+// AllowsObjects reports whether the token's scope gives any access to objects.
+func (t *Token) AllowsObjects() bool {
+	return t.Allows(ScopeReadObjects) || t.Allows(ScopeWriteObjects) || t.Allows(ScopeManageObjectLock) || t.Allows(ScopeKeySecrets)
+}

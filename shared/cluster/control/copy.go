@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -241,4 +242,11 @@ func parseExportLine(line []byte) (l exportLine, err error) {
 		}
 	}
 	return l, json.Unmarshal(line, &l)
+}
+
+// HasStaleReads reports whether any bucket in the export allows stale reads during a network
+// partition.
+func (c *Copy) HasStaleReads() bool {
+	state := *c.state // a copy, because state.snapshot modifies its receiver
+	return slices.ContainsFunc(state.snapshot(emptyView()).Buckets(), func(b *catalog.Bucket) bool { return bool(b.StaleReads) })
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"reflect"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -144,4 +145,32 @@ func (s *Store) adoptKeyring(ctx context.Context, r Record) (catalog.Revision, e
 		return 0, err
 	}
 	return s.ChangeKeyring(ctx, func(d *sealkey.Draft) error { return d.Merge(&saved.Keyring) })
+}
+
+const keyBacklog = "backlog"
+
+// ChangeBacklog updates the record that tracks the encryption of existing plaintext objects. The
+// callback reports whether it modified the record. If the record was never written, its pass number
+// (the round) is 0.
+func (s *Store) ChangeBacklog(ctx context.Context, change func(*catalog.Backlog) bool) (catalog.Revision, error) {
+	_, rev, err := upsert(ctx, s, keyBacklog, func(b *catalog.Backlog) error {
+		if !change(b) {
+			return catalog.ErrUnchanged
+		}
+		return nil
+	})
+	return rev, err
+}
+
+// AddSeals records the ids of root keys with which gateways may have encrypted objects.
+func (s *Store) AddSeals(ctx context.Context, ids []string) error {
+	_, _, err := modify(ctx, s, keyCluster, fault.New(fault.NotFound, "there is no cluster yet"), func(c *catalog.Cluster) error {
+		before := len(c.Seals)
+		c.Seals = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.Seals, ids))))
+		if len(c.Seals) == before {
+			return catalog.ErrUnchanged
+		}
+		return nil
+	})
+	return err
 }

@@ -2,6 +2,8 @@ package control
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -100,4 +102,53 @@ func (s *Store) SkipNodes(ctx context.Context, version uint64, nodes []object.No
 
 func (s *Store) modifyLayout(ctx context.Context, change func(*catalog.Layout) error) (*catalog.Layout, catalog.Revision, error) {
 	return modify(ctx, s, keyLayout, fault.New(fault.Conflict, "there is no layout yet"), change)
+}
+
+// PastLayouts returns the layout history, oldest first. If the stored history lacks the current
+// layout, PastLayouts appends that layout with the given time.
+func (v *View) PastLayouts(now time.Time) []catalog.PastLayout {
+	var h catalog.History
+	if v.History != nil {
+		h.Layouts = slices.Clone(v.History.Layouts)
+	}
+	if v.Layout != nil && h.Note(v.Layout, now) != nil {
+		return v.History.Layouts // the history is up to date
+	}
+	return h.Layouts
+}
+
+// NoteLayout adds the layout l to the history. It is idempotent.
+func (s *Store) NoteLayout(ctx context.Context, l *catalog.Layout, now time.Time) (catalog.Revision, error) {
+	_, rev, err := upsert(ctx, s, keyHistory, func(h *catalog.History) error { return h.Note(l, now) })
+	return rev, err
+}
+
+// TryLease acquires or renews the lease for the candidate c, if c.Consider decides to try. It
+// reports whether c now holds the lease.
+func (s *Store) TryLease(ctx context.Context, c *catalog.Candidate) (held bool, err error) {
+	l, rev, err := load[catalog.Lease](ctx, s, keyLease)
+	if err != nil {
+		return false, err
+	}
+	next := c.Consider(time.Now(), l, rev)
+	if next == nil {
+		return false, nil
+	}
+	_, err = s.put(ctx, keyLease, next, rev)
+	if fault.Is(err, fault.Conflict) {
+		return false, nil // another process was faster
+	}
+	return err == nil, err
+}
+
+// ReleaseLease releases the lease if the candidate c holds it.
+func (s *Store) ReleaseLease(ctx context.Context, c *catalog.Candidate) error {
+	_, _, err := upsert(ctx, s, keyLease, func(l *catalog.Lease) error {
+		if l.Holder != c.Holder {
+			return catalog.ErrUnchanged
+		}
+		*l = catalog.Lease{Beat: l.Beat + 1}
+		return nil
+	})
+	return err
 }

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"bytes"
 	"iter"
 	"maps"
 	"slices"
@@ -399,4 +400,16 @@ func (v *View) sortedNames(ids iter.Seq[object.BucketID], own map[string]object.
 	}
 	slices.SortFunc(names, func(a, b namedID) int { return strings.Compare(a.name, b.name) })
 	return names
+}
+
+// Notifying returns the buckets that have event notifications, without decoding the other buckets.
+func (v *View) Notifying() []*catalog.Bucket {
+	found := decodeAll[catalog.Bucket](v, prefixBkt, func(s packedRecord) bool { return s.exists() && bytes.Contains(s.value(), []byte(`"notifications":`)) })
+	return slices.DeleteFunc(found, func(b *catalog.Bucket) bool { return len(b.Notifications) == 0 })
+}
+
+// Replicated returns the buckets that have replication targets, without decoding the other buckets.
+func (v *View) Replicated() []*catalog.Bucket {
+	found := decodeAll[catalog.Bucket](v, prefixBkt, func(s packedRecord) bool { return s.exists() && bytes.Contains(s.value(), []byte(`"remotes":`)) })
+	return slices.DeleteFunc(found, func(b *catalog.Bucket) bool { return len(b.Remotes) == 0 })
 }

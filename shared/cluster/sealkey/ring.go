@@ -3,6 +3,7 @@ package sealkey
 import (
 	"crypto/hkdf"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	daead "github.com/tink-crypto/tink-go/v2/daead/subtle"
 
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // The errors below are wrapped in a *fault.Error of kind Invalid, because a retry does not help.
@@ -273,4 +275,27 @@ func (e *Entry) slots() map[ID][]byte {
 // wrappers returns the sorted ids of the keys that wrap the entry.
 func (e *Entry) wrappers() []ID {
 	return slices.SortedFunc(maps.Keys(e.slots()), func(a, b ID) int { return slices.Compare(a[:], b[:]) })
+}
+
+func tagOf(b object.BucketID) string { return "tag " + b.String() }
+
+// SealTag encrypts an object tag with the key that has the given id. Within a bucket, equal tags
+// have equal ciphertexts, so that metadata nodes can apply lifecycle rules. Errors: ErrMissing.
+func (r *Ring) SealTag(id ID, b object.BucketID, key, value string) ([]byte, error) {
+	plain := append(append(binary.AppendUvarint(nil, uint64(len(key))), key...), value...)
+	return r.Seal(id, plain, tagOf(b))
+}
+
+// UnsealTag decrypts the result of SealTag. Errors: ErrMissing; Corrupt.
+func (r *Ring) UnsealTag(b object.BucketID, sealed []byte) (key, value string, err error) {
+	plain, err := r.Unseal(sealed, tagOf(b))
+	if err != nil {
+		return "", "", err
+	}
+	length, n := binary.Uvarint(plain)
+	if n <= 0 || length > uint64(len(plain)-n) {
+		return "", "", fault.New(fault.Corrupt, "an encrypted tag has no key")
+	}
+	plain = plain[n:]
+	return string(plain[:length]), string(plain[length:]), nil
 }

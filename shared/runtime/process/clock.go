@@ -1,12 +1,20 @@
 package process
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"hangar.example/hangar.git/internal/clockguard"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/telemetry"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // Variables with which a test makes the wall clock of a process wrong. They
@@ -58,4 +66,57 @@ func parseOffset(s string) (time.Duration, error) {
 		return 0, nil
 	}
 	return time.ParseDuration(s)
+}
+
+// GuardClock starts the guard of a process's wall clock. The connection is that of the given
+// service, whose NATS permissions decide which nodes it can ask for the time.
+func GuardClock(g *lifecycle.Group, t *telemetry.Instance, wall func() time.Time, layouts Layouts, service string, conn *rpc.Conn) *clockguard.Guard {
+	asked, voters := "meta", Rings{layouts}.Ring
+	switch service {
+	case "admin":
+		asked = ""
+	case "blocks":
+		asked, voters = service, Rings{layouts}.Blocks
+	}
+	guard := clockguard.New(clockguard.Options{
+		Wall: wall, Voters: voters, Self: conn.Node(), Log: t.Logger,
+		Poll: func(ctx context.Context, receive func(object.NodeID, time.Time, bool) bool) error {
+			return nodeapi.Poll(ctx, conn.NATS(), asked, func(n nodeapi.Node) bool { return receive(n.ID, n.Clock, n.ClockJumped) })
+		},
+	})
+	t.Health.Warn("clock", guard.Warnings)
+	g.Go("clock guard", guard.Run)
+	return guard
+}
+
+const (
+	// dateTolerance is how far in the future a file's modification time may be.
+	dateTolerance = time.Minute
+	// dateWarningPeriod is how long after startup the process warns about files with a modification
+	// time in the future. The period is limited because a clock that was once ahead also leaves such
+	// files.
+	dateWarningPeriod = 24 * time.Hour
+)
+
+// WarnOfDates registers a health warning for a wall clock that is behind the newest file in dirs,
+// as on a machine with a dead clock battery. Call WarnOfDates before the process writes to the
+// directories. Empty directory names are skipped.
+func WarnOfDates(h *telemetry.Health, now func() time.Time, dirs ...string) {
+	started, newest, where := time.Now(), time.Time{}, ""
+	for _, dir := range dirs {
+		if dir == "" {
+			continue
+		}
+		if t := clockguard.NewestFile(dir); t.After(newest) {
+			newest, where = t, dir
+		}
+	}
+	h.Warn("dates", func() []string {
+		clock := now()
+		if !newest.After(clock.Add(dateTolerance)) || time.Since(started) > dateWarningPeriod {
+			return nil
+		}
+		return []string{fmt.Sprintf("the clock says %s, but files in %s are dated %s: set the clock if it is behind; if it was ahead once, this warning ends a day after the start",
+			clock.UTC().Format(time.DateTime), where, newest.UTC().Format(time.DateTime))}
+	})
 }

@@ -106,3 +106,7 @@ func cleanupIncompleteUploads(c call, in adminv2.OlderThan) (out adminv2.Cleaned
 	out.UploadsDeleted, err = c.s.ops.Buckets.CleanUploads(c.ctx, id, time.Duration(min(*in.OlderThanSecs, century))*time.Second)
 	return out, err
 }
+
+func listLostObjects(c call) (adminv2.LostObjects, error) {
+	return c.s.ops.Objects.ListLost(c.ctx, c.s.ops.Caller, c.Query("after"))
+}

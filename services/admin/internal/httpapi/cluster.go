@@ -8,10 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/history"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
+	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -164,4 +167,45 @@ func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error 
 		fmt.Fprintf(b, "Nodes that could not be asked: %d\n", len(told.Failed))
 	}
 	return nil
+}
+
+func getClusterHistory(c call) (adminv2.ClusterHistory, error) {
+	zone, place := c.Query("zone"), c.Query("place")
+	part := zone != "" || place != ""
+	day := c.s.day.Day(func(p history.Place) bool {
+		if p == history.Whole {
+			return !part
+		}
+		return (zone == "" || p.Zone == zone) && (place == "" || p.ID == place)
+	})
+	if !part { // use the cluster's own object count, because a sum over nodes would count each replica
+		day.Figures[history.Objects] = c.s.day.Day(func(p history.Place) bool { return p == history.Whole }).Figures[history.Objects]
+	}
+	places := c.s.day.Places()
+	slices.SortFunc(places, func(a, b history.Place) int {
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Service, b.Service), cmp.Compare(a.ID, b.ID))
+	})
+	return wire.DescribeDay(day, places, c.s.day.Rates()), nil
+}
+
+func initCluster(c call, in adminv2.Init) (out adminv2.Initialized, _ error) {
+	if err := tooMany(len(in.Nodes)); err != nil {
+		return out, err
+	}
+	if in.AccessKeyID == "" || in.SecretAccessKey == "" {
+		return out, invalid("specify accessKeyId and secretAccessKey of the first key")
+	}
+	first := setup.BootstrapInput{AccessKey: in.AccessKeyID, SecretKey: in.SecretAccessKey, KeyName: "first", Bucket: in.Bucket}
+	for _, n := range in.Nodes {
+		id, err := object.ParseNodeID(n.ID)
+		if err != nil {
+			return out, invalid(fmt.Sprintf("%.100q is not a node id", n.ID))
+		}
+		first.Roles = append(first.Roles, catalog.Role{Node: id, Zone: n.Zone, CapacityBytes: n.Capacity})
+	}
+	made, receipt, err := c.s.ops.Setup.Init(c.ctx, first, in.FormerSecret)
+	if err := c.applied(receipt, err); err != nil {
+		return out, err
+	}
+	return adminv2.Initialized{KeyMade: made.MadeKey, KeyDeleted: made.KeyDeleted}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/domain/plan"
 )
 
 func getClusterLayout(c call) (adminv2.ClusterLayout, error) {
@@ -130,4 +131,23 @@ func revertClusterLayout(c call, _ nothing) (none adminv2.ClusterLayout, _ error
 		return none, err
 	}
 	return getClusterLayout(c)
+}
+
+func setZoneLimit(c call, in adminv2.ZoneLimit) (none adminv2.ZoneLimits, _ error) {
+	if in.Zone == "" {
+		return none, invalid("zone is required")
+	}
+	if err := c.applied(c.s.ops.Layouts.SetLine(c.ctx, in.Zone, in.Line)); err != nil {
+		return none, err
+	}
+	return adminv2.ZoneLimits{ZoneLimits: wire.DescribeLimits(c.s.ops.View().Lines)}, nil
+}
+
+func planCluster(_ call, in adminv2.PlannedCluster) (plan.Summary, error) {
+	c := in.Cluster()
+	f, err := plan.Make(c)
+	if err != nil {
+		return plan.Summary{}, err
+	}
+	return f.Summary(c)
 }

@@ -146,3 +146,10 @@ func (r *Request) Header(name string) string {
 	}
 	return ""
 }
+
+// Denial describes a failed authentication or authorization for the logs. Clients never see it.
+type Denial struct {
+	Reason string
+	// ClaimedKey is the id of an existing access key with which the request failed to authenticate.
+	ClaimedKey string
+}

@@ -1,14 +1,18 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/rows/replication"
+	"hangar.example/hangar.git/shared/wire/remote"
 )
 
 // settings are the routes that get, put and delete bucket settings. See package setting.
@@ -121,4 +125,23 @@ func readHeaderFields(c *call, doc any) {
 
 func writeHeaderFields(resp *httpd.Response, doc any) {
 	forEachHeaderField(doc, func(name string, v reflect.Value) { resp.Set(name, v.String()) })
+}
+
+// getIdentifiedSetting is like getSetting. If another Hangar cluster asks, the response also has
+// the ids by which replication recognizes the bucket and its replication targets. A target whose id
+// is unknown is listed by its bucket name.
+func (a *API) getIdentifiedSetting(c *call) (*httpd.Response, error) {
+	resp, err := a.getSetting(c)
+	if err != nil || c.header(remote.HeaderIdentify) == "" {
+		return resp, err
+	}
+	var targets []string
+	for _, r := range c.bucket.Remotes {
+		if len(c.bucket.RulesFor(r.ID)) > 0 && r.Identity != string(replication.Foreign) {
+			targets = append(targets, cmp.Or(r.Identity, r.Bucket))
+		}
+	}
+	resp.Set(remote.HeaderIdentity, string(replication.IdentityOf(a.Owner, c.bucket.ID)))
+	resp.Set(remote.HeaderTargets, strings.Join(targets, ","))
+	return resp, nil
 }

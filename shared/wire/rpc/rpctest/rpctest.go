@@ -3,6 +3,7 @@
 package rpctest
 
 import (
+	"context"
 	"testing"
 
 	"hangar.example/hangar.git/shared/domain/object"
@@ -55,4 +56,19 @@ func Connected(t testing.TB, s *natsd.Server, lane *rpc.Lane, o rpc.Options) Pai
 		p.Nodes = append(p.Nodes, c.Node())
 	}
 	return p
+}
+
+// Observed is an rpc.Caller that lets a test wait for the answers to Gather.
+type Observed struct {
+	rpc.Caller
+	// The callback After is called with each answer once the caller has processed that answer.
+	After func(rpc.Answer)
+}
+
+// Gather implements rpc.Caller.
+func (o Observed) Gather(ctx context.Context, t rpc.Target, m rpc.Message, each func(rpc.Answer) bool) error {
+	return o.Caller.Gather(ctx, t, m, func(a rpc.Answer) bool {
+		defer o.After(a)
+		return each(a)
+	})
 }

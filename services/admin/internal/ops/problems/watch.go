@@ -2,11 +2,14 @@ package problems
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/runtime/lease"
+	"hangar.example/hangar.git/shared/wire/outage"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -66,4 +69,15 @@ func (o *Ops) SendsAlerts(ctx context.Context, destination string) bool {
 		}
 	}
 	return lease.Alerts(destination).Holder(o.Self, reachable) == o.Self
+}
+
+// partitioned reports whether a node is in an unreachable zone and has not answered since the
+// outage began. Only metadata nodes are probed, so a zone also counts as unreachable if just its
+// metadata node is down.
+func partitioned(out *outage.Outage, n ops.Node) bool {
+	return out != nil && slices.ContainsFunc(out.Zones, func(z outage.Zone) bool {
+		// LastSeen is the time at which a node listing ended, up to nodeapi.Window after the node
+		// answered.
+		return z.Name == n.Zone && !n.LastSeen.After(z.Since.Add(nodeapi.Window))
+	})
 }

@@ -6,8 +6,10 @@ package diskstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -146,4 +148,27 @@ func writeError(w http.ResponseWriter, err error) {
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(r.status)
 	_ = writeXML(w, "Error", r) // without the body, the client uses the status
+}
+
+// UnknownFile is the reason that is reported for not copying a file listed by Store.Unknown.
+const UnknownFile = "it belongs to no object in a known format"
+
+// Unknown lists the paths of the files in a bucket that belong to no object. After the first 100
+// paths, a final entry gives the number of remaining files.
+func (s *Store) Unknown(bucket string) (paths []string) {
+	const named = 100
+	count := 0
+	_ = s.Files(bucket, func(f miniodisks.File) error { // fails only if the callback fails
+		if f.Known {
+			return nil
+		}
+		if count++; count <= named {
+			paths = append(paths, filepath.Join(f.Drive, f.Path))
+		}
+		return nil
+	})
+	if count > named {
+		paths = append(paths, fmt.Sprintf("%d more files", count-named))
+	}
+	return paths
 }
