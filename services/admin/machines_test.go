@@ -28,7 +28,7 @@ func TestMachineRemovalPreconditions(t *testing.T) {
 	}{
 		{m{"machine": "cellar"}, 400, "is this machine"},
 		{m{"machine": "attic"}, 409, "still stores data that the cluster needs"},
-		{m{"machine": "attic", "lost": true}, 409, "has the only copy of 256 of 256 parts"},
+		{m{"machine": "attic", "lost": true}, 409, "has the only copy of 256 of 256 partitions"},
 		{m{"machine": "pi"}, 400, "2 machines are called"},
 		{m{"machine": "cc"}, 400, "2 machines are called"},
 		{m{"machine": "garage"}, 404, "no machine"},

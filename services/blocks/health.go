@@ -41,7 +41,7 @@ func (s *Service) check() error {
 		return err
 	}
 	if ring := s.ring(); ring != nil && s.followed.Load() < ring.Epoch {
-		return errors.New("the current layout is not followed yet")
+		return errors.New("the current layout has not been adopted yet")
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (m *metrics) add(cs ...prometheus.Collector) {
 // track shows how many requests are under way.
 func (m *metrics) track(active func() int64) {
 	m.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "hangar_" + m.api + "_requests_active", Help: "Requests under way.",
+		Name: "hangar_" + m.api + "_requests_active", Help: "Requests in progress.",
 	}, func() float64 { return float64(active()) }))
 }
 

@@ -319,7 +319,7 @@ func (c *devCluster) restart(t *testing.T, name string, meanwhile func()) {
 	t.Helper()
 	pid := c.kill(t, name)
 	poll(t, func() error {
-		if !strings.Contains(c.p.Output(), fmt.Sprintf("%s (pid %d) ended", name, pid)) {
+		if !strings.Contains(c.p.Output(), fmt.Sprintf("%s (pid %d) exited", name, pid)) {
 			return errors.New(name + " does not end")
 		}
 		return nil

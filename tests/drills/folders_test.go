@@ -199,7 +199,7 @@ func TestStartedAsRoot(t *testing.T) {
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 1 {
 		t.Fatalf("exit %d, %v\n%s", exit, err, p.Output())
 	}
-	_, command, found := strings.Cut(strings.TrimSpace(p.Output()), "type: ")
+	_, command, found := strings.Cut(strings.TrimSpace(p.Output()), "run: ")
 	if !found || !strings.HasPrefix(command, "chown ") {
 		t.Fatalf("it names no command:\n%s", p.Output())
 	}

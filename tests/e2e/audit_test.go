@@ -255,7 +255,7 @@ func TestConsoleShowsLogs(t *testing.T) {
 	must(t, notify(ctx, c, queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*")))
 	must(t, put(ctx, c, "a", content(1, 2048)))
 	p.script(`const { post } = await import('/console/lib.js'); await post('CreateKey', { name: 'made here' })`)
-	for hash, text := range map[string]string{"usage": "2.0 KiB", "audit": "PutBucketNotificationConfiguration", "events": "(1 wait)"} {
+	for hash, text := range map[string]string{"usage": "2.0 KiB", "audit": "PutBucketNotificationConfiguration", "events": "(1 queued)"} {
 		p.script(`location.hash = '#/` + hash + `'`)
 		p.shows(text)
 	}

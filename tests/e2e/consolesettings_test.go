@@ -64,7 +64,7 @@ func TestConsoleBucketSettings(t *testing.T) {
 	b.Shows("SSE-KMS with the key payroll", "camera: old")
 	b.Press("Close")
 	b.Visit("Events")
-	b.Shows("(1 wait)") // the target is down
+	b.Shows("(1 queued)") // the target is down
 	b.CheckLayout("events")
 
 	b.Visit("Buckets")

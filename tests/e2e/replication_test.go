@@ -96,7 +96,7 @@ func copiesEverything(t *testing.T, from, to *side, w *wire) {
 	from.agree(to, ids, "after deletions")
 
 	before := w.writes.Load()
-	if from.says(" 0 mended", "compare"); w.writes.Load() != before {
+	if from.says(" 0 repaired", "compare"); w.writes.Load() != before {
 		t.Error("the comparison of equal buckets has written to the target")
 	}
 	copied, err := to.HeadObject(to.ctx, &s3.HeadObjectInput{Bucket: &to.bucket, Key: aws.String("film")})
@@ -104,7 +104,7 @@ func copiesEverything(t *testing.T, from, to *side, w *wire) {
 	to.remove("film", copied.VersionId)
 	to.tag(odd, nil, "tampered")
 	theirs := to.put("theirs", "stays")
-	from.says("2 mended\nOnly the target has 1 object", "compare")
+	from.says("2 repaired\nOnly the target has 1 object", "compare")
 	to.remove("theirs", theirs)
 	from.agree(to, ids, "after a comparison")
 }
@@ -340,8 +340,8 @@ func TestReplicationBothWays(t *testing.T) {
 		}
 	}
 	writes := wires[0].writes.Load() + wires[1].writes.Load()
-	a.says(" 0 mended", "compare")
-	if b.says(" 0 mended", "compare"); wires[0].writes.Load()+wires[1].writes.Load() != writes {
+	a.says(" 0 repaired", "compare")
+	if b.says(" 0 repaired", "compare"); wires[0].writes.Load()+wires[1].writes.Load() != writes {
 		t.Error("the two go on writing to each other")
 	}
 }

@@ -235,9 +235,9 @@ func documented(t *testing.T) map[string]map[string]bool {
 	return images
 }
 
-// TestOneAtATime checks that an update or a node drain stops only one replica at a time, and that
+// TestOneReplicaStopsAtATime checks that an update or a node drain stops only one replica at a time, and that
 // no disruption budget blocks a drain.
-func TestOneAtATime(t *testing.T) {
+func TestOneReplicaStopsAtATime(t *testing.T) {
 	all := objects(t, `{}`)
 	replicas := map[string]int{}
 	for _, o := range all {

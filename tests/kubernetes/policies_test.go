@@ -37,7 +37,7 @@ func mayConnect(from, to string, port int32) bool {
 	return true // storage nodes accept direct connections on an ephemeral port
 }
 
-func TestWhoMayConnect(t *testing.T) {
+func TestNetworkPolicies(t *testing.T) {
 	all := objects(t, `{}`)
 	for _, to := range components {
 		pod := pods(all)["hangar-"+to]

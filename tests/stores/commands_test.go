@@ -172,7 +172,7 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	must(t, err)
 	put(t, c, from, "tagged", []byte("changed"), func(in *s3.PutObjectInput) { in.Tagging = new("a=b&c=d") })
 	awaitReplication(t, source, from)
-	if out, err = s.try(t, source, s.url, "replicate", "compare", from); !strings.Contains(out, fmt.Sprintf(" %d mended", s.resent)) {
+	if out, err = s.try(t, source, s.url, "replicate", "compare", from); !strings.Contains(out, fmt.Sprintf(" %d repaired", s.resent)) {
 		t.Errorf("the comparison of equal buckets says %s%v", out, err)
 	}
 	s.sameObjects(t, c, from, to)

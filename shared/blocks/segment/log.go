@@ -254,7 +254,7 @@ func (l *Log) recover(s *file, size, from int64) error {
 	}
 	if end < size {
 		if err != nil {
-			l.opts.Log.LogAttrs(context.Background(), slog.LevelWarn, "cutting the torn end of a segment",
+			l.opts.Log.LogAttrs(context.Background(), slog.LevelWarn, "truncating the torn end of a segment",
 				slog.String("segment", s.id.name()), slog.Int64("kept", end), slog.Int64("cut", size-end))
 		}
 		if err := s.f.Truncate(end); err != nil {
@@ -289,7 +289,7 @@ func (l *Log) AppendUnreserved(b blockapi.Block) (Location, error) { return l.ap
 
 // ErrBroken says that an Ordered log takes no more records until it is opened
 // again. It comes as the cause of a StorageFull.
-var ErrBroken = errors.New("the log takes no more records until it is opened again")
+var ErrBroken = errors.New("the log refuses records until it is reopened")
 
 // AppendMany is Append for several records at once: all of them are written, in
 // as few system calls as they fit in, or none. Each must be settled.
@@ -320,7 +320,7 @@ func (l *Log) append(lane Lane, b blockapi.Block, reserve int64) (Location, erro
 // each. Errors: as Append.
 func (l *Log) appendAll(lane Lane, all []blockapi.Block, records []Entry, reserve int64) error {
 	if l.opts.ReadOnly {
-		return fault.New(fault.StorageFull, "%s takes no new blocks", l.dir)
+		return fault.New(fault.StorageFull, "%s accepts no new blocks", l.dir)
 	}
 	if err := l.rescueErr.Load(); err != nil && errors.Is(*err, errDirectoryGone) {
 		return *err // the open file would take the record, and vanish with the process
@@ -606,7 +606,7 @@ func (l *Log) Check(e Entry) error {
 	if err == nil {
 		var found Entry
 		if found, err = parseHeader(s.id, start, h[:]); err == nil && found != e {
-			err = fault.New(fault.Corrupt, "the record is another one than was expected")
+			err = fault.New(fault.Corrupt, "the record is not the expected one")
 		}
 		err = fault.Wrap(fault.KindOf(err), err, "%s at %d", s.path, start)
 	}

@@ -17,7 +17,7 @@ type ClusterHealth struct {
 	PartitionsAllOK  int    `json:"partitionsAllOk"`
 	// The following fields extend Garage's API.
 	Changing bool          `json:"layoutChanging"`
-	Readable bool          `json:"readable" jsonschema:"whether everything can be read, also if writes are refused"`
+	Readable bool          `json:"readable" jsonschema:"whether everything can be read, even if writes are refused"`
 	Reasons  []string      `json:"reasons"`
 	Warnings []string      `json:"warnings"`
 	Problems []Problem     `json:"problems" jsonschema:"the current problems, most severe first"`
@@ -33,15 +33,15 @@ type ClusterStatus struct {
 	Warnings []string  `json:"warnings"`
 	Problems []Problem `json:"problems" jsonschema:"the current problems, most severe first"`
 	// FeatureLevel, Outdated and MaxFeatureLevel extend Garage's API.
-	FeatureLevel    feature.Level `json:"featureLevel" jsonschema:"what every process of the cluster knows; features that need more are refused"`
-	Outdated        []string      `json:"outdated" jsonschema:"the processes that are to be upgraded before the feature level rises"`
+	FeatureLevel    feature.Level `json:"featureLevel" jsonschema:"the level that all processes support; features that need a higher level are refused"`
+	Outdated        []string      `json:"outdated" jsonschema:"the processes that must be upgraded to raise the feature level"`
 	MaxFeatureLevel feature.Level `json:"maxFeatureLevel,omitempty" jsonschema:"the limit of HANGAR_MAX_FEATURE_LEVEL, if it is below the newest level"`
 	// SealKeys extends Garage's API.
-	SealKeys []string `json:"sealKeys" jsonschema:"the keys that gateways have encrypted objects with, by their names: without them those cannot be read"`
+	SealKeys []string `json:"sealKeys" jsonschema:"the ids of the keys that gateways have encrypted objects with; reading these objects requires them"`
 	// ZoneLimits extends Garage's API.
-	ZoneLimits []ZoneLimit `json:"zoneLimits" jsonschema:"what background work may send to and from zones; others are not limited"`
+	ZoneLimits []ZoneLimit `json:"zoneLimits" jsonschema:"bandwidth limits of background work by zone; other zones are unlimited"`
 	// Overview and Disks extend Garage's API.
-	Overview *Overview     `json:"overview,omitempty" jsonschema:"only where hangar join has made several hangar server one cluster"`
+	Overview *Overview     `json:"overview,omitempty" jsonschema:"only in a cluster of joined machines"`
 	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
 }
 
@@ -53,7 +53,7 @@ type NodeStatus struct {
 	Role          *AssignedRole `json:"role"`
 	Addr          *string       `json:"addr"`
 	Hostname      *string       `json:"hostname"`
-	GarageVersion *string       `json:"garageVersion" jsonschema:"the version of Garage whose API this is, and that of Hangar"`
+	GarageVersion *string       `json:"garageVersion" jsonschema:"the Garage version that this API is compatible with, and the Hangar version"`
 	// Version extends Garage's API.
 	Version         string `json:"version,omitempty" jsonschema:"the version of Hangar"`
 	IsUp            bool   `json:"isUp"`
@@ -69,7 +69,7 @@ type NodeStatus struct {
 	Duty              Duty       `json:"duty,omitempty"`
 	DataPartition     *FreeSpace `json:"dataPartition"`
 	MetadataPartition *FreeSpace `json:"metadataPartition"`
-	ResyncQueueLen    *int64     `json:"resyncQueueLen" jsonschema:"blocks that the node has yet to fetch or replace; null where it could not be asked"`
+	ResyncQueueLen    *int64     `json:"resyncQueueLen" jsonschema:"blocks that are queued for resync; null if the node did not respond"`
 	// Failing extends Garage's API with the reason why the node refuses writes.
 	Failing string `json:"failing,omitempty"`
 	// Ways extends Garage's API with the transports from this node to the storage nodes.
@@ -79,8 +79,8 @@ type NodeStatus struct {
 // Way tells whether a process reaches a storage node directly or over NATS.
 type Way struct {
 	To     NodeID `json:"to"`
-	Direct bool   `json:"direct" jsonschema:"whether on connections of their own, not over NATS"`
-	Why    string `json:"why,omitempty" jsonschema:"why not directly"`
+	Direct bool   `json:"direct" jsonschema:"whether requests use direct connections instead of NATS"`
+	Why    string `json:"why,omitempty" jsonschema:"why there is no direct connection"`
 }
 
 // AssignedRole is a node's role in the layout.

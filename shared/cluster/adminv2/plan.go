@@ -12,22 +12,22 @@ import (
 type PlannedCluster struct {
 	Nodes   []PlannedNode `json:"nodes"`
 	Copies  int           `json:"copies,omitempty"`
-	Witness bool          `json:"witness,omitempty" jsonschema:"a witness stands in a place of its own, besides the nodes"`
+	Witness bool          `json:"witness,omitempty" jsonschema:"adds a witness in a separate zone"`
 	Disks   bool          `json:"disks,omitempty" jsonschema:"the nodes are the disks of hangar server --disks"`
-	Mbit    float64       `json:"mbit,omitempty" jsonschema:"Mbit/s at which a node takes copies"`
+	Mbit    float64       `json:"mbit,omitempty" jsonschema:"bandwidth at which a node receives data, in Mbit/s"`
 	// Objects is the expected number of objects, and ObjectBytes is their average size.
-	Objects       int64   `json:"objects,omitempty" jsonschema:"how many there will be; left out: as many as fit in"`
-	ObjectBytes   int64   `json:"objectBytes,omitempty" jsonschema:"size of an average one"`
-	DiskFailures  float64 `json:"diskFailures,omitempty" jsonschema:"share of disks that fail in a year"`
-	AttentionDays float64 `json:"attentionDays,omitempty" jsonschema:"until somebody has replaced a dead disk"`
-	Partitions    int     `json:"partitions,omitempty" jsonschema:"of an existing cluster"`
+	Objects       int64   `json:"objects,omitempty" jsonschema:"expected number of objects; by default as many as fit"`
+	ObjectBytes   int64   `json:"objectBytes,omitempty" jsonschema:"average object size"`
+	DiskFailures  float64 `json:"diskFailures,omitempty" jsonschema:"fraction of disks that fail per year"`
+	AttentionDays float64 `json:"attentionDays,omitempty" jsonschema:"time until a failed disk is replaced"`
+	Partitions    int     `json:"partitions,omitempty" jsonschema:"only for an existing cluster"`
 }
 
 // PlannedNode is a machine with disks.
 type PlannedNode struct {
 	Name  string  `json:"name,omitempty"`
-	Zone  string  `json:"zone,omitempty" jsonschema:"where it stands: what fails together is in one"`
-	Disks []int64 `json:"disks" jsonschema:"bytes of each"`
+	Zone  string  `json:"zone,omitempty" jsonschema:"failure domain of the node"`
+	Disks []int64 `json:"disks" jsonschema:"size of each disk, in bytes"`
 }
 
 // Cluster converts the request to the planner's input.

@@ -184,7 +184,7 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 }
 
 var (
-	command     = regexp.MustCompile(`type[a-z ]*: hangar ([a-z0-9 -]+)`)
+	command     = regexp.MustCompile(`run[a-z ]*: hangar ([a-z0-9 -]+)`)
 	forwardPort = regexp.MustCompile(`(\w+) reach each other only through \w+, .* Forward TCP port 3901`)
 )
 

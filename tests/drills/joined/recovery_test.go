@@ -15,7 +15,7 @@ import (
 // The disasters in this file need an operator, who follows hangar status or
 // docs/operations/recovery.md.
 
-var replaceNode = regexp.MustCompile(`If the disk is lost, type: (.*)`)
+var replaceNode = regexp.MustCompile(`If the disk is lost, run: (.*)`)
 
 // TestDiskIsReplaced: a machine starts without one of its storage folders.
 func TestDiskIsReplaced(t *testing.T) {

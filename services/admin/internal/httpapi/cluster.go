@@ -112,7 +112,7 @@ func getClusterStatistics(c call) (adminv2.ClusterStatistics, error) {
 	all := c.s.ops.Reports.Statistics(ctx)
 	v, h := c.s.ops.View(), c.s.ops.Problems.Health()
 	var b strings.Builder
-	fmt.Fprintf(&b, "Cluster %s in region %s\nCopies: %d\nPartitions: %d\n",
+	fmt.Fprintf(&b, "Cluster %s in region %s\nReplication factor: %d\nPartitions: %d\n",
 		v.Cluster.ID, v.Cluster.Region, v.Copies(), h.Partitions)
 	fmt.Fprintf(&b, "Buckets: %d\nAccess keys: %d\n", all.Buckets, v.KeyCount())
 	fmt.Fprintf(&b, "Storage nodes: %d of %d up\n", h.StorageNodesUp, h.StorageNodes)
@@ -158,13 +158,13 @@ func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error 
 		}
 	}
 	out.TableStats, out.NodesNotCounted = wire.NonNil(wire.DescribeTables(rows...)), len(told.Failed)
-	b.WriteString("On all storage nodes, each copy counted:\n")
+	b.WriteString("Totals over all storage nodes, including replicas:\n")
 	b.WriteString(wire.TableText(out.TableStats))
 	if k := out.BlockManagerStats; k != nil {
 		b.WriteString(wire.BlockText(k, *out.BlockBytes))
 	}
 	if len(told.Failed) > 0 {
-		fmt.Fprintf(b, "Nodes that could not be asked: %d\n", len(told.Failed))
+		fmt.Fprintf(b, "Unreachable nodes: %d\n", len(told.Failed))
 	}
 	return nil
 }

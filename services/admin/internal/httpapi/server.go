@@ -120,7 +120,7 @@ func New(o Options) *Server {
 		Name: "hangar_admin_requests_total", Help: "Admin API requests by operation and status.",
 	}, []string{"operation", "status"})
 	s.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "hangar_admin_request_duration_seconds", Help: "Time Admin API requests took.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
+		Name: "hangar_admin_request_duration_seconds", Help: "Duration of Admin API requests.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
 	}, []string{"operation"})
 	o.Registry.MustRegister(s.requests, s.seconds)
 
@@ -165,7 +165,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	case <-ctx.Done():
 	}
 	if err := s.app.ShutdownWithTimeout(shutdownTimeout); err != nil {
-		s.log.WarnContext(ctx, "admin requests were cut off", "error", err)
+		s.log.WarnContext(ctx, "admin requests were interrupted by the shutdown", "error", err)
 	}
 	_ = l.Close() // Shutdown does nothing if the app does not accept yet; else it is closed already
 	return <-served

@@ -102,7 +102,7 @@ func (t *Tasks) Repair(r nodeapi.Repair) error {
 	task := t.tasks[r.Kind]
 	switch {
 	case task == nil:
-		return fault.New(fault.NotImplemented, "%q is no repair of the block service", r.Kind)
+		return fault.New(fault.NotImplemented, "the block service has no repair %q", r.Kind)
 	case r.Kind != nodeapi.RepairScrub:
 		return task.Start()
 	}
@@ -163,7 +163,7 @@ func (t *Tasks) scrubbed() tally { return decodeTally(t.tasks[nodeapi.RepairScru
 
 func (t *Tasks) scrubNotes() []string {
 	c := t.scrubbed()
-	return []string{fmt.Sprintf("this run or the last: %d blocks, %d MiB, %d corrupt", c.seen, c.bytes>>20, c.corrupt)}
+	return []string{fmt.Sprintf("latest run: %d blocks, %d MiB, %d corrupt", c.seen, c.bytes>>20, c.corrupt)}
 }
 
 // scrub verifies the next blocks in disk order. Its position follows a zero hash, so that it and
@@ -238,7 +238,7 @@ func (t *Tasks) verifyAll(ctx context.Context, cursor []byte) (work.Step, error)
 
 func (t *Tasks) countNotes() []string {
 	c := decodeTally(t.tasks[nodeapi.RepairBlockCounts].Cursor())
-	return []string{fmt.Sprintf("this run or the last: %d leaves, %d corrected", c.seen, c.corrupt)}
+	return []string{fmt.Sprintf("latest run: %d leaves, %d corrected", c.seen, c.corrupt)}
 }
 
 // recount verifies the index, then recounts some leaves, the slices of the hashes
@@ -281,7 +281,7 @@ func (t *Tasks) recount(ctx context.Context, cursor []byte) (work.Step, error) {
 // counted is c once all leaves are.
 func (c tally) counted() work.Step {
 	c.at = []byte{1}
-	return work.Step{Cursor: c.encode(), Progress: "counting what lives in segments"}
+	return work.Step{Cursor: c.encode(), Progress: "counting the live data in segments"}
 }
 
 // verifyIndex has damage of the index logged: what it has lost, the recount and

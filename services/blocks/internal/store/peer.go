@@ -89,7 +89,7 @@ func (s *Store) Confirm(ctx context.Context, epoch uint64, from object.NodeID, e
 	n := 0
 	for _, e := range entries {
 		if !s.holdsFor(e.Hash, epoch) {
-			return nil, fault.New(fault.Unavailable, "block %s is not at home here in epoch %d", e.Hash, epoch)
+			return nil, fault.New(fault.Unavailable, "block %s does not belong to this node in epoch %d", e.Hash, epoch)
 		}
 		intact, err := s.Intact(ctx, e.Hash)
 		if err != nil {

@@ -114,7 +114,7 @@ func (s *Store) keepClock(ctx context.Context) error {
 		if err == nil {
 			saved = before + 1 // its own; with others there are more, and it is saved again
 		} else if ctx.Err() == nil {
-			s.opts.Log.LogAttrs(ctx, slog.LevelWarn, "the clock is not kept", slog.Any("error", err))
+			s.opts.Log.LogAttrs(ctx, slog.LevelWarn, "cannot persist the clock", slog.Any("error", err))
 		}
 	}
 	return nil

@@ -227,8 +227,8 @@ func claim(idx kv.Store, segments string) error {
 	}
 	files, err := glob.In(segments, "*")
 	if err != nil || len(files) > 0 {
-		return fault.New(fault.Corrupt, "%s holds blocks that the index knows nothing of: "+
-			"restore the index. Do not delete the segments: they may be the only copy", segments)
+		return fault.New(fault.Corrupt, "%s holds blocks that are not in the index: restore the index. "+
+			"Do not delete the segments: they may be the only copy", segments)
 	}
 	var b kv.Batch
 	index.SetMark(&b, markClaimed, nil)
@@ -458,7 +458,7 @@ func (s *Store) read(ctx context.Context, h object.Hash) (blockapi.Block, segmen
 // unknown is the error for a block that the index does not know.
 func (s *Store) unknown(h object.Hash) error {
 	if s.opts.Damaged() {
-		return fault.New(fault.Unavailable, "the index is being mended, and block %s is not found yet", h)
+		return fault.New(fault.Unavailable, "the index is being repaired, and block %s is not found yet", h)
 	}
 	return fault.New(fault.NotFound, "no block %s", h)
 }

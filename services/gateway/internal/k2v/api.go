@@ -148,7 +148,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	resp.Done = func(sent int64, err error) {
 		c.memory.Release()
 		if err != nil {
-			a.Log.WarnContext(c.ctx, "response broken off", "request", r.ID, "op", op, "error", err)
+			a.Log.WarnContext(c.ctx, "response aborted", "request", r.ID, "op", op, "error", err)
 		}
 		out.Out = sent
 		a.account(c.root, r.ID, c.start, out)

@@ -83,7 +83,7 @@ func (r Root) Broken(err error) {
 		return
 	}
 	kind := fault.KindOf(err)
-	r.span.AddEvent("response broken off", trace.WithAttributes(attribute.String("error.type", kind.String())))
+	r.span.AddEvent("response aborted", trace.WithAttributes(attribute.String("error.type", kind.String())))
 	if _, storage := errors.AsType[*fault.Error](err); storage && kind != fault.Canceled {
 		setError(r.span, err)
 	}

@@ -143,7 +143,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 			out.In = r.Body.Count()
 		}
 		if err != nil {
-			a.Log.WarnContext(ctx, "response broken off", "request", r.ID, "op", op, "sent", sent, "error", err, "failed_nodes", failednodes.Of(err))
+			a.Log.WarnContext(ctx, "response aborted", "request", r.ID, "op", op, "sent", sent, "error", err, "failed_nodes", failednodes.Of(err))
 			root.Broken(err)
 		}
 		root.End(attribute.String("aws.request_id", r.ID), out.Status, out.In, out.Out)

@@ -217,7 +217,7 @@ func (s *Service) caller(ctx context.Context, r *httpd.Request, body []byte) (*c
 		return nil, nil, err
 	}
 	if k.Parent != "" {
-		return nil, nil, webapi.Fail(accessDenied, "This access key acts as %s, and makes no temporary keys: use one of %s's own.", k.Parent, k.Parent)
+		return nil, nil, webapi.Fail(accessDenied, "This access key is a service account of %s, and cannot obtain temporary credentials: use the key of %s.", k.Parent, k.Parent)
 	}
 	who, err := s.Who(id)
 	if err != nil {
@@ -280,7 +280,7 @@ func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *catalog.Key
 
 func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, form url.Values, about *webapi.About) (any, error) {
 	if s.Provider == nil {
-		return nil, webapi.Fail(accessDenied, "No identity provider is set here: see HANGAR_OIDC_ISSUER.")
+		return nil, webapi.Fail(accessDenied, "No identity provider is configured: see HANGAR_OIDC_ISSUER.")
 	}
 	name, err := sessionName(form, "web-identity")
 	if err != nil {
@@ -321,7 +321,7 @@ func (s *Service) chooseKey(keys []string, role string) (*catalog.Key, error) {
 		}
 	}
 	if wanted != "" {
-		return nil, webapi.Fail(accessDenied, "The role %.200q is none of the access keys that the identity provider names: %.200q.", wanted, keys)
+		return nil, webapi.Fail(accessDenied, "The role %.200q is not one of the access keys that the identity provider names: %.200q.", wanted, keys)
 	}
 	return nil, webapi.Fail(accessDenied, "No access key matches the names from the identity provider: %.200q.", keys)
 }
@@ -348,7 +348,7 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g 
 	seconds := last.normal
 	if text := form.Get("DurationSeconds"); text != "" {
 		if seconds, err = strconv.Atoi(text); err != nil || seconds < minSeconds {
-			return c, webapi.Fail(validation, "DurationSeconds is between %d and %d", minSeconds, last.most)
+			return c, webapi.Fail(validation, "DurationSeconds must be between %d and %d", minSeconds, last.most)
 		}
 		seconds = min(seconds, last.most)
 	}

@@ -196,7 +196,7 @@ func (o *Options) limit(parent *catalog.Key, text string) (*policy.Document, err
 	}
 	d, err := SessionPolicy(parent, text)
 	if err != nil {
-		return nil, fault.Wrap(fault.Denied, err, "the session's policy is not understood here")
+		return nil, fault.Wrap(fault.Denied, err, "this gateway cannot parse the session policy")
 	}
 	o.limits.Add(text, d)
 	return d, nil

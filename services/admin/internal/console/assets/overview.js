@@ -6,7 +6,7 @@ import { lastBackup } from './backup.js';
 import { lostPanel } from './lost.js';
 import { diskCard, safer } from './safety.js';
 
-const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: everything is served, but the cluster needs care'], unavailable: ['bad', 'Unavailable: some requests fail'] };
+const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: all requests are served, but the cluster needs attention'], unavailable: ['bad', 'Unavailable: some requests fail'] };
 
 // advice lists the problems, followed by the advice for joined machines.
 function advice({ problems = [], reasons, warnings }) {
@@ -26,7 +26,7 @@ function banner(health) {
   const todo = advice(health);
   return el('div', { class: 'banner ' + tone }, icon(tone), el('div', {}, el('p', {}, el('strong', {}, text)),
     todo.length > 0 ? el('ul', {}, todo.slice(0, 12).map((t) => el('li', {}, t)), todo.length > 12 && el('li', {}, `and ${count(todo.length - 12)} more`))
-      : el('p', { class: 'dim small' }, `${plural(health.connectedNodes, 'node')} up, and every copy is where it belongs.`)));
+      : el('p', { class: 'dim small' }, `${plural(health.connectedNodes, 'node')} up, and all replicas are in place.`)));
 }
 
 const mostNodes = 12; // of a zone; those that are not well come first
@@ -71,8 +71,8 @@ function day(h, scope) {
     el('div', { class: 'card' }, chart('Throughput', [{ name: 'received', values: rate(h.bytesIn) }, { name: 'sent', values: rate(h.bytesOut) }], { ...time, words: (n) => bytes(n) + '/s' }),
       el('p', { class: 'dim small' }, `${bytes(now('bytesInPerSecond'))}/s in and ${bytes(now('bytesOutPerSecond'))}/s out now; ${bytes(sum(h.bytesIn))} received and ${bytes(sum(h.bytesOut))} sent in the last day.`))];
   const held = !whole && h.usedBytes.some((v) => v !== null) && [
-    el('div', { class: 'card' }, chart('Disk space', [{ name: 'used', values: h.usedBytes }], { ...time, words: bytes }), el('p', { class: 'dim small' }, bytes(last(h.usedBytes)) + ' now, copies included.')),
-    h.objects.some((v) => v !== null) && el('div', { class: 'card' }, chart('Objects', [{ name: 'objects', values: h.objects }], { ...time, words: (n) => count(Math.round(n)) }), el('p', { class: 'dim small' }, count(last(h.objects)) + ' now, each copy counted.'))];
+    el('div', { class: 'card' }, chart('Disk space', [{ name: 'used', values: h.usedBytes }], { ...time, words: bytes }), el('p', { class: 'dim small' }, bytes(last(h.usedBytes)) + ' now, including replicas.')),
+    h.objects.some((v) => v !== null) && el('div', { class: 'card' }, chart('Objects', [{ name: 'objects', values: h.objects }], { ...time, words: (n) => count(Math.round(n)) }), el('p', { class: 'dim small' }, count(last(h.objects)) + ' now, including replicas.'))];
   return el('div', { class: 'grid two' }, served, held);
 }
 
@@ -86,7 +86,7 @@ const grown = (values, words) => {
 function tiles(s, h) {
   return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(h.objects, count), h && spark(h.objects)),
     tile('Stored', bytes(s.totalObjectBytes), h && grown(h.storedBytes, bytes), h && spark(h.storedBytes)),
-    tile('Free', bytes(s.dataAvail), 'for objects, copies counted'),
+    tile('Free', bytes(s.dataAvail), 'for objects, after replication'),
     may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, 'Show all')));
 }
 
@@ -111,7 +111,7 @@ export default async function overview(place) {
     const named = (p) => `${p.service} on ${p.name}${h.places.filter((q) => q.name === p.name && q.service === p.service).length > 1 ? ' (' + (p.service === 'gateway' ? p.id.split(':').at(-1) : p.id.slice(0, 6)) + ')' : ''}`;
     const zones = [...new Set(h.places.map((p) => p.zone))].filter(Boolean);
     const chosen = pick.value;
-    redraw(pick, el('option', { value: '' }, 'The whole cluster'), zones.length > 0 && el('optgroup', { label: 'Zones' }, zones.map((z) => el('option', { value: 'zone ' + z }, z))),
+    redraw(pick, el('option', { value: '' }, 'Cluster administration'), zones.length > 0 && el('optgroup', { label: 'Zones' }, zones.map((z) => el('option', { value: 'zone ' + z }, z))),
       el('optgroup', { label: 'Nodes' }, h.places.map((p) => el('option', { value: 'place ' + p.id }, named(p)))));
     pick.value = chosen;
   };

@@ -26,17 +26,17 @@ export function parse(text) {
     const disks = word.slice(at + 1).split('+').flatMap((d) => {
       const m = d.toLowerCase().match(/^(?:(\d+)x)?(\d+(?:\.\d+)?)([a-z]*)$/);
       const size = m && m[2] * units[m[3]];
-      if (!(size > 0)) throw new Error(`“${d}” is no size: write 4, 4TB, or 12x16TB for twelve disks.`);
+      if (!(size > 0)) throw new Error(`“${d}” is not a size: write 4, 4TB, or 12x16TB for twelve disks.`);
       return Array(Math.min(Number(m[1] || 1), 1000)).fill(Math.round(size));
     });
     return { name: String(i + 1), zone: at < 0 ? '' : word.slice(0, at), disks };
   });
 }
 
-const chance = (p) => p < 1e-15 ? 'next to none' : '1 in ' + Number((1 / p).toPrecision(2)).toLocaleString('en');
+const chance = (p) => p < 1e-15 ? 'negligible' : '1 in ' + Number((1 / p).toPrecision(2)).toLocaleString('en');
 // about rounds what nobody can know exactly.
 const about = (n) => count(Number(n.toPrecision(2)));
-const missing = (t, unit = 'machine') => t.nodes === 0 ? 'none' : `any ${t.nodes > 1 ? plural(t.nodes, unit) : 'one ' + unit}${t.zones ? `, or all in ${t.zones > 1 ? plural(t.zones, 'place') : 'one place'}` : ''}`;
+const missing = (t, unit = 'machine') => t.nodes === 0 ? 'none' : `any ${t.nodes > 1 ? plural(t.nodes, unit) : 'one ' + unit}${t.zones ? `, or every machine in ${t.zones > 1 ? plural(t.zones, 'zone') : 'one zone'}` : ''}`;
 const inCopies = (n) => n === 1 ? 'one copy' : `${n} copies`;
 
 function answer(f, unit) {
@@ -45,28 +45,28 @@ function answer(f, unit) {
   const places = f.nodes.some((n) => n.zone);
   const most = Math.max(...f.nodes.map((n) => n.capacityBytes));
   return [
-    el('div', { class: 'card' }, el('p', {}, el('span', { class: 'figure' }, bytes(f.usableBytes) + ' of files fit in'), el('span', { class: 'dim' }, `each in ${inCopies(f.copies)}. ${f.choices.map((c) => `With ${inCopies(c.copies)}: ${bytes(c.usableBytes)}.`).join(' ')}`)),
-      f.needs.objects > f.objects && el('p', { class: 'bad' }, `${count(f.needs.objects)} objects of ${bytes(a.objectBytes)} do not fit in: ${count(f.objects)} do.`),
-      f.nodes.slice(0, 60).map((n, i) => el('div', { class: 'machine' }, el('div', { class: 'row' }, el('strong', {}, unit === 'disk' ? `Disk ${i + 1}` : n.zone || `Machine ${i + 1}`), el('span', { class: 'dim' }, bytes(n.capacityBytes)), el('span', { class: 'end small ' + (n.limits && uneven ? 'warn' : 'dim') }, n.limits ? uneven ? 'Sets the limit: a larger one here would hold more' : 'All used' : `${bytes(n.capacityBytes - n.usedBytes)} stay empty`)),
+    el('div', { class: 'card' }, el('p', {}, el('span', { class: 'figure' }, bytes(f.usableBytes) + ' usable'), el('span', { class: 'dim' }, `with ${inCopies(f.copies)}. ${f.choices.map((c) => `With ${inCopies(c.copies)}: ${bytes(c.usableBytes)}.`).join(' ')}`)),
+      f.needs.objects > f.objects && el('p', { class: 'bad' }, `${count(f.needs.objects)} objects of ${bytes(a.objectBytes)} do not fit: ${count(f.objects)} do.`),
+      f.nodes.slice(0, 60).map((n, i) => el('div', { class: 'machine' }, el('div', { class: 'row' }, el('strong', {}, unit === 'disk' ? `Disk ${i + 1}` : n.zone || `Machine ${i + 1}`), el('span', { class: 'dim' }, bytes(n.capacityBytes)), el('span', { class: 'end small ' + (n.limits && uneven ? 'warn' : 'dim') }, n.limits ? uneven ? 'Limits the capacity' : 'Fully used' : `${bytes(n.capacityBytes - n.usedBytes)} unused`)),
         bar('', n.usedBytes / most, (n.capacityBytes - n.usedBytes) / most))), f.nodes.length > 60 && el('p', { class: 'dim' }, `and ${count(f.nodes.length - 60)} more`)),
     el('div', { class: 'grid wide3' },
-      tile('May be away, and all goes on', missing(f.mayBeAway, unit), f.witness && `${f.witness.planned ? 'The witness' : `With a witness, a small machine in another place: ${missing(f.witness.mayBeAway)}. It`} needs ${bytes(f.witness.bytes)} of disk, and room for what is written while a machine is away.`), tile('May be lost for good, and no file with it', missing(f.mayBeLost, unit), f.mayBeLost.zones === 0 && (places ? 'A fire can take everything.' : 'A fire can take everything, unless they stand in different places.')),
-      tile('Chance to lose a given file within a year', chance(f.objectLossPerYear), `any at all: ${chance(f.anyObjectLossPerYear)}`),
-      tile('To fill a replaced disk again', span(f.repairSeconds), `at ${count(a.mbit)} Mbit/s`),
-      tile('Each machine needs', `${bytes(f.needs.memoryBytes)} of memory`, `and ${f.needs.cores <= 1 ? 'one processor core' : Math.ceil(f.needs.cores) + ' processor cores'} for ${about(f.needs.objects)} objects; finding them takes ${bytes(f.needs.metadataBytes)} of its disks`),
-      tile(`One ${unit} more, of ${bytes(f.growth.nodeBytes)}`, f.growth.usableBytes > f.usableBytes ? `${bytes(f.growth.usableBytes - f.usableBytes)} more` : 'holds nothing more', f.growth.usableBytes > f.usableBytes
-        ? `${f.growth.newZone ? 'In a new place. ' : f.growth.zone ? `In ${f.growth.zone}. ` : ''}If all is full by then, ${bytes(f.growth.movedBytes)} move, in ${span(f.growth.seconds)}.` : 'Larger disks do, where the limit is.')),
-    el('details', { class: 'card' }, el('summary', {}, 'What this assumes'), el('ul', {}, el('li', {}, `${+(a.diskFailures * 100).toFixed(2)} of 100 disks fail in a year, and 1 of ${count(Math.round(1 / a.zoneFailures))} places burns down or is robbed.`), el('li', {}, `A dead disk is replaced after ${span(a.attentionSeconds)}; then its copies are made again.`),
-      el('li', {}, 'A file is lost when the last copy goes before another one is back: copies × failures × (failures × time to be back) for each further copy.'), el('li', {}, 'Memory and processor were measured with Hangar itself, on cores of a server.'))),
+      tile('May be offline without an outage', missing(f.mayBeAway, unit), f.witness && `${f.witness.planned ? 'The witness' : `With a witness, a small machine in another zone: ${missing(f.witness.mayBeAway)}. It`} needs ${bytes(f.witness.bytes)} of disk, and room for new writes while a machine is offline.`), tile('May be lost without data loss', missing(f.mayBeLost, unit), f.mayBeLost.zones === 0 && (places ? 'Losing a site can lose data.' : 'Losing a site can lose data, unless the machines are in different zones.')),
+      tile('Chance of losing a given file within a year', chance(f.objectLossPerYear), `of losing any file: ${chance(f.anyObjectLossPerYear)}`),
+      tile('Time to rebuild a disk', span(f.repairSeconds), `at ${count(a.mbit)} Mbit/s`),
+      tile('Each machine needs', `${bytes(f.needs.memoryBytes)} of memory`, `and ${f.needs.cores <= 1 ? 'one CPU core' : Math.ceil(f.needs.cores) + ' CPU cores'} for ${about(f.needs.objects)} objects; their metadata takes ${bytes(f.needs.metadataBytes)} of disk space`),
+      tile(`With one more ${unit} of ${bytes(f.growth.nodeBytes)}`, f.growth.usableBytes > f.usableBytes ? `${bytes(f.growth.usableBytes - f.usableBytes)} more` : 'no additional capacity', f.growth.usableBytes > f.usableBytes
+        ? `${f.growth.newZone ? 'In a new zone. ' : f.growth.zone ? `In ${f.growth.zone}. ` : ''}If the cluster is full by then, rebalancing moves ${bytes(f.growth.movedBytes)} in ${span(f.growth.seconds)}.` : 'Enlarge the disks that limit the capacity.')),
+    el('details', { class: 'card' }, el('summary', {}, 'Assumptions'), el('ul', {}, el('li', {}, `${+(a.diskFailures * 100).toFixed(2)} of 100 disks fail in a year, and 1 of ${count(Math.round(1 / a.zoneFailures))} sites is lost.`), el('li', {}, `A failed disk is replaced after ${span(a.attentionSeconds)}; then its replicas are rebuilt.`),
+      el('li', {}, 'A file is lost if its last replica fails before another is rebuilt: replicas × failure rate, times (failure rate × repair time) for each further replica.'), el('li', {}, 'Memory and CPU estimates come from measurements of Hangar on server cores.'))),
   ];
 }
 
 export default async function plan(place) {
   const nodes = el('input', { value: '4, 4, 8', spellcheck: 'false', autocapitalize: 'off', class: 'large', 'aria-describedby': 'how' });
-  const copies = el('select', {}, el('option', { value: '' }, 'as usual'), [1, 2, 3, 4, 5].map((n) => el('option', { value: n }, n)));
+  const copies = el('select', {}, el('option', { value: '' }, 'default'), [1, 2, 3, 4, 5].map((n) => el('option', { value: n }, n)));
   const line = el('select', {}, [[50, '50 Mbit/s'], [100, '100 Mbit/s'], [1000, '1 Gbit/s'], [10000, '10 Gbit/s']].map(([v, t]) => el('option', { value: v, selected: v === 100 }, t)));
   const size = el('select', {}, [[16384, '16 kB: notes, mail'], [1048576, '1 MB: documents'], [5e6, '5 MB: pictures'], [1e9, '1 GB: films, backups']].map(([v, t]) => el('option', { value: v, selected: v === 1048576 }, t)));
-  const objects = el('input', { type: 'number', min: 1, placeholder: 'as many as fit in' });
+  const objects = el('input', { type: 'number', min: 1, placeholder: 'as many as fit' });
   const kind = el('select', {}, el('option', { value: '' }, 'separate machines'), el('option', { value: 'disks' }, 'disks of one machine'));
   const out = el('div', {});
   const heard = el('p', { class: 'hide', 'aria-live': 'polite' });
@@ -82,7 +82,7 @@ export default async function plan(place) {
       const f = await post('PlanCluster', { nodes: planned, disks, copies: Number(copies.value), mbit: Number(line.value), objectBytes: Number(size.value), objects: Number(objects.value), partitions, witness: witness && Number(copies.value) % 2 === 0 });
       if (mine !== turn) return;
       fill(out, answer(f, disks ? 'disk' : 'machine'));
-      heard.textContent = `${bytes(f.usableBytes)} fit in, each in ${inCopies(f.copies)}.`;
+      heard.textContent = `${bytes(f.usableBytes)} usable with ${inCopies(f.copies)}.`;
     } catch (e) {
       if (mine === turn) fill(out, el('div', { class: 'banner warn' }, icon('warn'), el('div', {}, e.message)));
     }
@@ -99,7 +99,7 @@ export default async function plan(place) {
   nodes.addEventListener('input', () => { partitions = undefined; witness = false; });
   for (const i of [nodes, kind, copies, line, size, objects]) i.addEventListener('input', soon);
   fill(place, el('div', { class: 'head' }, el('h1', {}, 'Planner'), may('GetClusterLayout') && el('button', { class: 'end', onclick: present }, 'Start from this cluster')),
-    el('div', { class: 'card' }, el('label', {}, 'Which disks do you have? In TB, a comma between machines', nodes, el('span', { class: 'hint', id: 'how' }, 'Say where they stand, too: home:4, office:4, parents:8. Several disks in a machine: 4+8, or 12x16.')),
-      el('div', { class: 'fields' }, el('label', {}, 'Plan for', kind), el('label', {}, 'Copies of everything', copies), el('label', {}, 'Line between them', line), el('label', {}, 'Usual size of a file', size), el('label', {}, 'How many files', objects))), heard, out);
+    el('div', { class: 'card' }, el('label', {}, 'Disk sizes in TB, with a comma between machines', nodes, el('span', { class: 'hint', id: 'how' }, 'With zones: home:4, office:4, parents:8. Several disks in a machine: 4+8, or 12x16.')),
+      el('div', { class: 'fields' }, el('label', {}, 'Plan for', kind), el('label', {}, 'Replication factor', copies), el('label', {}, 'Network bandwidth', line), el('label', {}, 'Average file size', size), el('label', {}, 'Number of files', objects))), heard, out);
   await draw();
 }

@@ -52,7 +52,7 @@ func TestInvitationIsSingleUseAndExpires(t *testing.T) {
 		{"the same machine again", secret, a, time.Minute, ""},
 		{"the same machine, late", secret, a, 2 * time.Hour, ""},
 		{"another machine", secret, b, time.Minute, "another machine"},
-		{"an old invitation", other, b, invitationLifetime + 5*time.Minute, "ended 5m0s ago"},
+		{"an old invitation", other, b, invitationLifetime + 5*time.Minute, "expired 5m0s ago"},
 	} {
 		next, err := redeem(issued, c.secret, c.who, now.Add(c.after))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

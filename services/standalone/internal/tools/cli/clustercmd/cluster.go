@@ -24,7 +24,7 @@ func nodeState(p *terminal.Page, n adminv2.NodeStatus) terminal.Cell {
 	case n.IsUp:
 		return terminal.Good("up")
 	case n.LastSeenSecsAgo != nil:
-		return terminal.Bad("DOWN, seen " + p.Ago(*n.LastSeenSecsAgo))
+		return terminal.Bad("DOWN, last seen " + p.Ago(*n.LastSeenSecsAgo))
 	}
 	return terminal.Bad("DOWN")
 }
@@ -52,7 +52,7 @@ func freeSpace(n adminv2.NodeStatus, shown map[string]string) terminal.Cell {
 			continue
 		}
 		if first := shown[p.FileSystem]; first != "" {
-			return terminal.Faint("that of " + first)
+			return terminal.Faint("shared with " + first)
 		}
 		if p.FileSystem != "" {
 			shown[p.FileSystem] = command.ShortID(n.ID)
@@ -94,7 +94,7 @@ which machines may fail without an outage. With --disks, show the same for each 
 }
 
 func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
-	t := terminal.NewTable("ID", "SERVICE", "STATE", "DUTY", "ZONE", ">CAPACITY", ">FREE", "HOST", ">PROCESS", "FOLDER")
+	t := terminal.NewTable("ID", "SERVICE", "STATE", "DUTY", "ZONE", ">CAPACITY", ">FREE", "HOST", ">PROCESS", "DIRECTORY")
 	var idle []adminv2.NodeStatus
 	shown := map[string]string{}
 	slices.SortStableFunc(s.Nodes, func(a, b adminv2.NodeStatus) int { return cmp.Compare(a.Service, b.Service) })
@@ -129,7 +129,7 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 			zone = " --zone ZONE"
 		}
 		p.Line("Without a role: ", strings.Join(names, ", "))
-		p.Line("Give one with: hangar layout assign ", names[0], zone, " --capacity SIZE")
+		p.Line("Assign one with: hangar layout assign ", names[0], zone, " --capacity SIZE")
 	}
 }
 
@@ -137,7 +137,7 @@ func printStatus(p *terminal.Page, s adminv2.ClusterStatus) {
 func printFailing(p *terminal.Page, s adminv2.ClusterStatus) {
 	for _, n := range s.Nodes {
 		if !listed(s.Problems, n.Failing) && n.IsUp && n.Failing != "" {
-			p.Line(terminal.Bad(n.Service+" node "+command.ShortID(n.ID)+" takes no writes"), ": ", n.Failing)
+			p.Line(terminal.Bad(n.Service+" node "+command.ShortID(n.ID)+" refuses writes"), ": ", n.Failing)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func printNotes(p *terminal.Page, s adminv2.ClusterStatus) {
 		p.Line("HANGAR_MAX_FEATURE_LEVEL holds the feature level at ", int(limit), ": unset it once you no longer need to roll back")
 	}
 	for _, n := range s.Outdated {
-		p.Line(terminal.Warn("To be upgraded before the feature level rises: " + n))
+		p.Line(terminal.Warn("Upgrade these nodes to raise the feature level: " + n))
 	}
 	for _, l := range s.ZoneLimits {
 		printLimit(p, l)
@@ -172,7 +172,7 @@ func duty(d string) terminal.Cell {
 
 func nodeCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "node", GroupID: "cluster", Short: "Show single nodes",
+		Use: "node", GroupID: "cluster", Short: "Inspect individual nodes",
 		Long:    `A node is identified by its id or a prefix of it.`,
 		Example: "  hangar node list\n  hangar node statistics --node 8f3a",
 	}
@@ -276,7 +276,7 @@ func printClusterStatistics(p *terminal.Page, s adminv2.ClusterStatistics) {
 		}
 	}
 	if s.IncompleteAvailInfo != nil && *s.IncompleteAvailInfo {
-		t.Row("Free space", terminal.Warn("some nodes did not say theirs"))
+		t.Row("Free space", terminal.Warn("not reported by some nodes"))
 	}
 	p.Table(t)
 }
@@ -288,7 +288,7 @@ func done[T any](what string) func(*terminal.Page, adminv2.PerNode[T]) {
 			p.Line("Node ", command.ShortID(id), ": ", what)
 		}
 		if len(m.Success)+len(m.Error) == 0 {
-			p.Line("No node was asked")
+			p.Line("No node was queried")
 		}
 	}
 }

@@ -130,7 +130,7 @@ func layoutAssign(c *command.CLI) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&zone, "zone", "", "zone of the node; replicas go to different zones (default: its current zone, or its HANGAR_ZONE)")
 	cmd.Flags().StringVar(&capacity, "capacity", "", "storage capacity of the node, such as 500GB or 2TiB")
-	cmd.Flags().BoolVar(&witness, "witness", false, "the block node stores blocks only while another node lacks them; --witness=false ends that")
+	cmd.Flags().BoolVar(&witness, "witness", false, "make the block node a witness, which stores blocks only while another node lacks them")
 	cmd.Flags().StringSliceVar(&tags, "tag", tags, "a descriptive label (repeatable)")
 	_ = cmd.MarkFlagRequired("capacity") // fails only for a flag that does not exist
 	return cmd
@@ -151,7 +151,7 @@ func zoneOf(c *command.CLI, cmd *cobra.Command, id string) (string, error) {
 			return n.Zone, nil
 		}
 	}
-	return "", fmt.Errorf("node %s does not say where it stands: give --zone, or set HANGAR_ZONE where it runs", command.ShortID(id))
+	return "", fmt.Errorf("node %s has no zone: pass --zone, or set HANGAR_ZONE on the node", command.ShortID(id))
 }
 
 func layoutConfig(c *command.CLI) *cobra.Command {
@@ -170,13 +170,13 @@ func layoutConfig(c *command.CLI) *cobra.Command {
 				parameters.ZoneRedundancy = new(adminv2.ZoneRedundancy(zones))
 			}
 			if cmd.Flags().Changed("copies") && copies < 1 {
-				return command.UsageError(errors.New("--copies is at least 1"))
+				return command.UsageError(errors.New("--copies must be at least 1"))
 			}
 			if parameters.MetadataCopies = metadataCopies; cmd.Flags().Changed("metadata-copies") && metadataCopies < 1 {
-				return command.UsageError(errors.New("--metadata-copies is at least 1"))
+				return command.UsageError(errors.New("--metadata-copies must be at least 1"))
 			}
 			if consistency == "dangerous" {
-				if err := c.Confirm(cmd, "Acknowledge writes that a single node has, and that are lost with that node?"); err != nil {
+				if err := c.Confirm(cmd, "Acknowledge writes after only one node has stored them, at the risk of losing them?"); err != nil {
 					return err
 				}
 			}
@@ -233,7 +233,7 @@ func showPreview(c *command.CLI, cmd *cobra.Command, mbit float64) error {
 	return command.Show(c, cmd, a, func(p *terminal.Page, l adminv2.LayoutPreview) {
 		p.Text(strings.Join(l.Message, "\n"))
 		p.Line()
-		p.Line("Take effect with: hangar layout apply --version ", l.NewLayout.Version)
+		p.Line("Apply with: hangar layout apply --version ", l.NewLayout.Version)
 	})
 }
 
@@ -312,12 +312,12 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 	p.Line("Layout version ", l.Version)
 	if s := l.Parameters; s != nil {
 		if s.Copies > 0 {
-			p.Line("Copies of everything: ", s.Copies)
+			p.Line("Replication factor: ", s.Copies)
 		}
 		if s.MetadataCopies > 0 {
-			p.Line("Copies of metadata: ", s.MetadataCopies)
+			p.Line("Metadata replication factor: ", s.MetadataCopies)
 		}
-		p.Line("Zones of a partition: ", zonesText(s), ". Consistency: ", cmp.Or(string(s.Consistency), "-"))
+		p.Line("Zone redundancy: ", zonesText(s), ". Consistency: ", cmp.Or(string(s.Consistency), "-"))
 	}
 	if l.Change != nil {
 		p.Line()
@@ -341,17 +341,17 @@ func printLayout(p *terminal.Page, l adminv2.ClusterLayout) {
 		p.Line(terminal.Warn(fmt.Sprintf("Staged: %d partitions", s.Partitions)))
 	}
 	if s := l.StagedParameters; s != nil && s.Copies > 0 {
-		p.Line(terminal.Warn(fmt.Sprintf("Staged: copies of everything: %d", s.Copies)))
+		p.Line(terminal.Warn(fmt.Sprintf("Staged: replication factor: %d", s.Copies)))
 	}
 	if s := l.StagedParameters; s != nil && s.MetadataCopies > 0 {
-		p.Line(terminal.Warn(fmt.Sprintf("Staged: copies of metadata: %d", s.MetadataCopies)))
+		p.Line(terminal.Warn(fmt.Sprintf("Staged: metadata replication factor: %d", s.MetadataCopies)))
 	}
 	if s := l.StagedParameters; s != nil && (s.Partitions == 0 && s.Copies == 0 && s.MetadataCopies == 0 || l.Parameters == nil || zonesText(s) != zonesText(l.Parameters)) {
-		p.Line(terminal.Warn("Staged: zones of a partition: " + zonesText(s)))
+		p.Line(terminal.Warn("Staged: zone redundancy: " + zonesText(s)))
 	}
 	if hasStaged(l) {
 		p.Line()
-		p.Line("Take effect with: hangar layout apply --version ", l.Version+1)
+		p.Line("Apply with: hangar layout apply --version ", l.Version+1)
 	}
 }
 
