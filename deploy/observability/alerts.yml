@@ -29,14 +29,14 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.service }} node {{ $labels.id }} in {{ $labels.zone }} is silent"
+          summary: "{{ $labels.service }} node {{ $labels.id }} in {{ $labels.zone }} is down"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarnodedown'
       - alert: HangarPartitionsWithoutQuorum
         expr: min(hangar_cluster_partitions_quorum) < max(hangar_cluster_partitions)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Some objects can be neither written nor read for certain"
+          summary: "Some objects have no quorum for reads or writes"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarpartitionswithoutquorum'
       - alert: HangarNotHealthy
         expr: min(hangar_cluster_healthy) == 0
@@ -63,13 +63,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no writes: its disk fails, is full or stalls"
+          summary: "{{ $labels.instance }} refuses writes: its disk fails, is full or stalls"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangardiskfailing'
       - alert: HangarMetadataNeedsRestart
         expr: hangar_meta_commit_broken == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no writes until it is restarted"
+          summary: "{{ $labels.instance }} refuses writes until it is restarted"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarmetadataneedsrestart'
       - alert: HangarDiskFilling
         expr: >-
@@ -89,20 +89,20 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot bring {{ $value }} blocks to where they belong"
+          summary: "{{ $labels.instance }} cannot resync {{ $value }} blocks"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarresyncerrors'
       - alert: HangarWorkFailing
         expr: hangar_worker_consecutive_errors{worker!="resync"} > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.worker }} on {{ $labels.instance }} fails again and again"
+          summary: "{{ $labels.worker }} on {{ $labels.instance }} fails repeatedly"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarworkfailing'
       - alert: HangarCorruption
         expr: increase(hangar_blocks_corrupt_reads_total[1h]) > 0 or increase(hangar_meta_corrupt_bodies_total[1h]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} read data from its disk that is not what was written"
+          summary: "{{ $labels.instance }} read corrupt data from its disk"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarcorruption'
       - alert: HangarRowsNotRepaired
         expr: increase(hangar_meta_repair_failed_rows_total[1h]) > 0
@@ -125,7 +125,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One in twenty requests for metadata takes longer than a second"
+          summary: "The p95 latency of metadata requests exceeds one second"
           runbook_url: '{{ or $externalLabels.hangar_docs "https://hangar.example/hangar/docs" }}/operations/observe.md#hangarslow'
       - alert: HangarBarrierTimeouts
         expr: increase(hangar_cluster_barrier_timeouts_total[15m]) > 0

@@ -33,13 +33,13 @@ tests:
         alertname: HangarMetadataNeedsRestart
         exp_alerts:
           - exp_labels: {severity: critical, instance: "meta1:3905"}
-            exp_annotations: {summary: "meta1:3905 takes no writes until it is restarted", runbook_url: "/docs/operations/observe.md#hangarmetadataneedsrestart"}
+            exp_annotations: {summary: "meta1:3905 refuses writes until it is restarted", runbook_url: "/docs/operations/observe.md#hangarmetadataneedsrestart"}
       - {eval_time: 1m, alertname: HangarPartitionsWithoutQuorum, exp_alerts: []}
       - eval_time: 5m
         alertname: HangarPartitionsWithoutQuorum
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Some objects can be neither written nor read for certain", runbook_url: "/docs/operations/observe.md#hangarpartitionswithoutquorum"}
+            exp_annotations: {summary: "Some objects have no quorum for reads or writes", runbook_url: "/docs/operations/observe.md#hangarpartitionswithoutquorum"}
       - {eval_time: 2m, alertname: HangarDirectoryFailing, exp_alerts: []}
       - eval_time: 3m
         alertname: HangarDirectoryFailing

@@ -29,8 +29,8 @@ type settingFlag struct {
 var settingFlags = []settingFlag{
 	{"versioning", "versioning", "on keeps overwritten and deleted objects; suspended keeps only the existing versions", parseVersioning},
 	{"lock", "objectLock", "Object Lock with a default retention: 30d or 2y (governance mode), compliance:30d, or on for no default", parseLock},
-	{"acls", "ownership", "on or off: let clients make single objects public (x-amz-acl: public-read)", parseACLs},
-	{"stale-reads", "staleReads", "on or off: let a partitioned site serve reads from its own, possibly stale, replicas", parseStaleReads},
+	{"acls", "ownership", "on or off: let clients make single objects public (x-amz-acl: public-read)", onOff("acls", "ObjectWriter", "BucketOwnerEnforced")},
+	{"stale-reads", "staleReads", "on or off: let a partitioned site serve reads from its own, possibly stale, replicas", onOff("stale-reads", true, nil)},
 	{"tag", "tags", "a tag, such as team=maps (repeatable); none removes all tags", parseTags},
 }
 
@@ -44,24 +44,14 @@ func parseVersioning(typed []string) (any, error) {
 	return nil, fmt.Errorf("versioning %q: want on or suspended", typed[len(typed)-1])
 }
 
-func parseACLs(typed []string) (any, error) {
-	switch typed[len(typed)-1] {
-	case "on":
-		return "ObjectWriter", nil
-	case "off":
-		return "BucketOwnerEnforced", nil
+// onOff returns a parser for a flag that selects one of two values.
+func onOff(flag string, on, off any) func([]string) (any, error) {
+	return func(typed []string) (any, error) {
+		if v, ok := map[string]any{"on": on, "off": off}[typed[len(typed)-1]]; ok {
+			return v, nil
+		}
+		return nil, fmt.Errorf("%s %q: want on or off", flag, typed[len(typed)-1])
 	}
-	return nil, fmt.Errorf("acls %q: want on or off", typed[len(typed)-1])
-}
-
-func parseStaleReads(typed []string) (any, error) {
-	switch typed[len(typed)-1] {
-	case "on":
-		return true, nil
-	case "off":
-		return nil, nil
-	}
-	return nil, fmt.Errorf("stale-reads %q: want on or off", typed[len(typed)-1])
 }
 
 // parseLock parses the value of --lock: "on", or a default retention as MODE:TIME. The mode
@@ -128,16 +118,18 @@ func bucketSet(c *command.CLI) *cobra.Command {
 		Long: `Change settings of a bucket. Settings that you do not pass stay unchanged. --setting
 takes any setting in the format of the Admin API; see hangar bucket info --json.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket set photos --history 30d\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
+		Example:           "  hangar bucket set photos --history 30d\n  hangar bucket set photos --public\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
 	}
-	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history"}
+	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history", "public", "private"}
 	for i, f := range settingFlags {
 		cmd.Flags().StringArrayVar(&typed[i], f.flag, nil, f.usage)
 		flags = append(flags, f.flag)
 	}
-	var others []string
 	history := cmd.Flags().String("history", "", "keep overwritten and deleted objects for this long, such as 30d, or forever; enables versioning")
-	cmd.Flags().StringArrayVar(&others, "setting", nil, "NAME=JSON; null removes the setting")
+	others := cmd.Flags().StringArray("setting", nil, "NAME=JSON; null removes the setting")
+	public := cmd.Flags().Bool("public", false, "let anyone download objects without a key, but not list them; adds a statement to the bucket policy")
+	private := cmd.Flags().Bool("private", false, "undo --public; fails if other rules still allow anonymous access")
+	cmd.MarkFlagsMutuallyExclusive("public", "private", "setting")
 	cmd.MarkFlagsOneRequired(flags...)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		settings := map[string]any{}
@@ -154,7 +146,7 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 		if _, versioned := settings["versioning"]; settings["objectLock"] != nil && !versioned {
 			settings["versioning"] = "Enabled" // Object Lock requires versioning
 		}
-		for _, o := range others {
+		for _, o := range *others {
 			name, value, ok := strings.Cut(o, "=")
 			if !ok || !json.Valid([]byte(value)) {
 				return command.UsageError(fmt.Errorf("%q is not a setting: want NAME=JSON", o))
@@ -172,6 +164,9 @@ takes any setting in the format of the Admin API; see hangar bucket info --json.
 		}
 		if err := confirmCompliance(c, cmd, update.Settings["objectLock"]); err != nil {
 			return err
+		}
+		if *private || cmd.Flags().Changed("public") {
+			return setPublic(c, cmd, args[0], *public, update)
 		}
 		return updateBucket(c, cmd, args[0], update)
 	}
