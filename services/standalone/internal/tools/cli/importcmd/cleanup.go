@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,10 +18,11 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
 	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
 // cleanupFlags are the flags of hangar minio cleanup.
-type cleanupFlags struct{ dryRun, acceptMissing, force bool }
+type cleanupFlags struct{ dryRun, acceptMissing, acceptNoRedundancy, force bool }
 
 // CleanupCommand returns hangar minio cleanup.
 func CleanupCommand(c *command.CLI) *cobra.Command {
@@ -41,6 +43,7 @@ kept. Encrypted objects need MINIO_KMS_SECRET_KEY.`,
 	}
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only verify")
 	cmd.Flags().BoolVar(&f.acceptMissing, "accept-missing", false, "continue even if clients have deleted versions, or users or settings are missing in Hangar")
+	cmd.Flags().BoolVar(&f.acceptNoRedundancy, "accept-no-redundancy", false, "continue even if a failed drive would then lose objects")
 	cmd.Flags().BoolVar(&f.force, "force", false, "delete MinIO's files even if the verification fails")
 	return c.Dangerous(cmd)
 }
@@ -62,8 +65,10 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 			return err
 		}
 	}
-	if len(cleanup.Drives()) > 1 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "MinIO's files have erasure coding. On one machine Hangar keeps one copy, so a failed drive then loses data: set up a backup first.")
+	if len(cleanup.Drives()) > 1 && !cleanup.Begun() && !f.acceptNoRedundancy {
+		if err := checkRedundancy(c, cmd); err != nil {
+			return err
+		}
 	}
 	if f.dryRun {
 		return nil
@@ -80,6 +85,24 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 	}
 	_, err = fmt.Fprintln(out, "MinIO's files are deleted.")
 	return err
+}
+
+// checkRedundancy returns an error unless Hangar has each object on two working drives.
+func checkRedundancy(c *command.CLI, cmd *cobra.Command) error {
+	h, err := command.Fetch[adminv2.ClusterHealth](c, cmd, "GetClusterHealth", nil)
+	reason := "Hangar has one copy on this machine. For two, start the server with HANGAR_DISK_COPIES=2"
+	switch {
+	case err != nil:
+		return err
+	case h.Disks == nil:
+	case h.Disks.Copies < 2:
+		reason = "Hangar has one copy. Once there is space for two, run: hangar disk copies 2"
+	case slices.ContainsFunc(h.Disks.Disks, func(d adminv2.DiskStatus) bool { return d.State != "ok" && d.State != "syncing" }):
+		reason = "A drive has failed, or data is still being copied: see hangar status"
+	default:
+		return nil
+	}
+	return command.PartialError(fmt.Errorf("nothing was deleted: without MinIO's files, a failed drive would lose objects. %s. To delete them anyway, add --accept-no-redundancy", reason))
 }
 
 // verifyTakeover compares MinIO's objects with their copies in Hangar and prints the result. It
