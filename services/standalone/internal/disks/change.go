@@ -73,7 +73,7 @@ func (s *Set) maintain(ctx context.Context) error {
 // that layout is in place. The caller holds changing.
 func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 	unready := func(d *disk) bool { return d.starting() || d.online() && d.HasMeta && d.Meta.IsZero() }
-	if _, err := s.save(); err != nil || locked(s, func() int { return s.m.count(unready) }) > 0 {
+	if _, err := s.save(); err != nil || s.count(unready) > 0 {
 		return false, err
 	}
 	plan := s.Plan(s.runtime.Zone)
@@ -89,7 +89,7 @@ func (s *Set) reconcile(ctx context.Context) (done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range slices.Clone(s.m.Disks) {
-		if d.Leaving {
+		if d.Leaving && !d.Blocks.IsZero() {
 			s.drop(d)
 			s.runtime.Log.WarnContext(ctx, "a disk is drained: its directories meta and blocks are no longer used", "disk", d.Path)
 		}
@@ -141,6 +141,11 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 	if c.Copies < 0 || c.Copies > min(3, s.Len()) {
 		return fmt.Errorf("%d copies are not possible: there can be 1 to 3, and each needs a disk", c.Copies)
 	}
+	for _, path := range []*string{&c.Add, &c.Remove} {
+		if *path != "" {
+			*path = filepath.Clean(*path)
+		}
+	}
 	var old, added *disk
 	var lost, lastCopy bool
 	if c.Remove != "" {
@@ -155,7 +160,7 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 		return fmt.Errorf("%s is offline: bring it back, or first use hangar disk replace or remove on it", offline.Path)
 	}
 	if c.Add != "" && (old != nil || !s.keep(c.Add)) {
-		if added, err = s.prepare(filepath.Clean(c.Add), old); err != nil {
+		if added, err = s.prepare(c.Add, old); err != nil {
 			return err
 		}
 	}
@@ -201,11 +206,11 @@ func (s *Set) keep(path string) bool {
 // lastCopy is set if the operator has given up blocks that have no other replica.
 func (s *Set) checkRemoval(ctx context.Context, d *disk, c adminv2.DiskUpdate) (lost, lastCopy bool, err error) {
 	entry := locked(s, func() Disk { return d.Disk })
-	lost = !locked(s, d.online) || s.update(d) != nil
+	lost = !locked(s, d.online) || failed(s.update(d))
 	switch adm := s.runtime.Admin; {
 	case !lost && c.Add == c.Remove:
 		err = fmt.Errorf("%s still works. Mount the new disk at another path, and name both", d.Path)
-	case c.Add == "" && locked(s, func() int { return s.m.count(func(other *disk) bool { return other != d && !other.Leaving }) }) == 0:
+	case c.Add == "" && s.count(func(other *disk) bool { return other != d && !other.Leaving }) == 0:
 		err = fmt.Errorf("%s is the last disk", d.Path)
 	case !lost || adm.Dispensable(ctx, entry.nodes()...):
 	case c.GiveUp && c.Add != "" && adm.Dispensable(ctx, entry.Meta):
@@ -222,7 +227,7 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 		return nil, fmt.Errorf("%s is not an absolute path outside the data directory", path)
 	}
 	if d := locked(s, func() *disk { return s.m.at(path) }); d == nil || d == replaced {
-		if _, err := bounded(func() (any, error) { s.occupy(path)(); return nil, nil }); err != nil {
+		if err := bounded(func() error { s.occupy(path)(); return nil }); err != nil {
 			return nil, fmt.Errorf("the former disk at %s still hangs: mount the new one at another path, or restart the server", path)
 		}
 	}
@@ -247,12 +252,12 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 		return nil, fmt.Errorf("a server has at most %d disks", maxDisks)
 	case dir.locked || dir.used && dir.marker.Store != s.m.Store && (dir.manifest == nil || dir.manifest.Store != s.m.Store):
 		return nil, fmt.Errorf("%s is in use, or has files of another store: name an empty directory", path)
-	case dir.used:
-		if err := setAside(path, catalog.StorageServices...); err != nil {
-			return nil, err
-		}
 	}
-	if err := cmp.Or(checkMounted(path, online), s.o.Check(path)); err != nil {
+	err := cmp.Or(checkMounted(path, online), s.o.Check(path))
+	if err == nil && dir.used {
+		err = setAside(path, catalog.StorageServices...)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return s.mark(path)

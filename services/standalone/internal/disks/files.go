@@ -154,14 +154,14 @@ func (s *Set) save() (online []*disk, err error) {
 // update checks that a disk is still at its path, and brings its copy up to date. The manifest is
 // written last, so the files are never older than its generation.
 func (s *Set) update(d *disk) error {
-	_, err := bounded(func() (any, error) {
+	err := bounded(func() error {
 		d.copying.Lock()
 		defer d.copying.Unlock()
 		s.mu.Lock()
 		text := s.saved
 		s.mu.Unlock()
 		if err := s.checkMarker(d); err != nil || d.Path == s.Dir || bytes.Equal(text, d.manifest) {
-			return nil, err
+			return err
 		}
 		if d.manifest == nil {
 			d.copied = map[string]stamp{}
@@ -173,7 +173,7 @@ func (s *Set) update(d *disk) error {
 		if err == nil {
 			d.manifest = text
 		}
-		return nil, err
+		return err
 	})
 	return err
 }
@@ -204,7 +204,11 @@ func (s *Set) restoreFiles(from string) error {
 		return nil
 	}
 	// Generation 0 claims the directory, and loses against every disk if the copy is interrupted.
-	if err := errors.Join(datadir.Write(s.Dir, manifestFile, manifest{Format: format, Store: s.m.Store, HasControl: true}), os.RemoveAll(filepath.Join(s.Dir, "nats"))); err != nil {
+	err := datadir.Write(s.Dir, manifestFile, manifest{Format: format, Store: s.m.Store, HasControl: true})
+	if err == nil && exists(s.Dir, "nats") {
+		err = setAside(s.Dir, "nats")
+	}
+	if err != nil {
 		return err
 	}
 	return copyFiles(from, s.Dir, map[string]stamp{})

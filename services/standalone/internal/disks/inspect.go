@@ -33,9 +33,11 @@ func inspect(paths ...string) []directory {
 	var reading sync.WaitGroup
 	for i, path := range paths {
 		reading.Go(func() {
-			d, err := bounded(func() (directory, error) { return readDirectory(path) })
-			d.path, d.err = path, err
-			all[i] = d
+			var d directory
+			if all[i].err = bounded(func() (err error) { d, err = readDirectory(path); return err }); all[i].err == nil {
+				all[i] = d
+			}
+			all[i].path = path
 		})
 	}
 	reading.Wait()

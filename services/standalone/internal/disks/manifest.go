@@ -122,18 +122,13 @@ func (m *manifest) assignMeta() {
 var errHung = errors.New("the disk does not respond")
 
 // bounded runs disk I/O, and abandons it if the disk hangs.
-func bounded[T any](io func() (T, error)) (none T, _ error) {
-	var value T
+func bounded(io func() error) error {
 	done := make(chan error, 1)
-	go func() {
-		var err error
-		value, err = io()
-		done <- err
-	}()
+	go func() { done <- io() }()
 	select {
 	case err := <-done:
-		return value, err
+		return err
 	case <-time.After(2 * diskprobe.Stall): // a sleeping disk has to spin up
-		return none, errHung
+		return errHung
 	}
 }

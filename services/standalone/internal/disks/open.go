@@ -88,8 +88,8 @@ func Open(o Options) (_ *Set, err error) {
 		return nil, err
 	}
 	for _, d := range s.m.Disks {
-		if d.online() && d.Blocks.IsZero() { // the first layout needs the node ids
-			err = errors.Join(err, s.identify(d), s.removeMovedFiles(d))
+		if d.online() && len(d.nodes()) == 0 { // the first layout needs the node ids
+			err = errors.Join(err, s.identify(d))
 		}
 	}
 	return s, cmp.Or(err, s.Sync())
@@ -219,7 +219,7 @@ func (s *Set) load(store string, all []directory) error {
 	}
 	var corrupt error
 	for _, source := range byAge(all, store) {
-		if _, err := bounded(func() (any, error) { return nil, source.verify() }); err != nil {
+		if err := bounded(source.verify); err != nil {
 			corrupt = cmp.Or(corrupt, err)
 			continue
 		}
@@ -228,6 +228,12 @@ func (s *Set) load(store string, all []directory) error {
 		// A minority of the disks may have missed changes of keys and buckets.
 		if found := s.m.count((*disk).online); found == 0 || 2*found < len(s.m.Disks) && source.path != s.Dir {
 			return fmt.Errorf("only %d of the store's %d disks are there: mount the others. If they are lost, see docs/operations/several-disks.md", found, len(s.m.Disks))
+		}
+		if corrupt != nil {
+			s.Notices = append(s.Notices, fmt.Sprintf("The server's files were restored from %s, because another copy is corrupt: %v", source.path, corrupt))
+		}
+		if 2*s.m.count((*disk).online) == len(s.m.Disks) && source.path != s.Dir {
+			s.Notices = append(s.Notices, "Buckets and keys were restored from half of the disks, and lack any change that only the others have.")
 		}
 		return s.restoreFiles(source.path)
 	}

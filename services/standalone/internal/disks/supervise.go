@@ -77,6 +77,10 @@ func locked[T any](s *Set, read func() T) T {
 	return read()
 }
 
+func (s *Set) count(match func(*disk) bool) int {
+	return locked(s, func() int { return s.m.count(match) })
+}
+
 // Start runs the storage nodes of all disks, and keeps the layout in line with them. It returns when
 // each disk serves or has failed; a single slow disk is not waited for.
 func (s *Set) Start(r Runtime) error {
@@ -89,8 +93,8 @@ func (s *Set) Start(r Runtime) error {
 	s.mu.Unlock()
 	r.Group.Go("disks", s.maintain)
 	for deadline := time.Now().Add(diskprobe.Stall); ; {
-		starting := locked(s, func() int { return s.m.count((*disk).starting) })
-		serving := locked(s, func() int { return s.m.count(func(d *disk) bool { return d.serving }) })
+		starting := s.count((*disk).starting)
+		serving := s.count(func(d *disk) bool { return d.serving })
 		if starting == 0 && serving == 0 {
 			return locked(s, func() error { return fmt.Errorf("no disk works: %s: %w", s.m.Disks[0].Path, s.m.Disks[0].failure) })
 		} else if starting == 0 || starting == 1 && serving > 1 && time.Now().After(deadline) {
@@ -116,7 +120,7 @@ func (s *Set) stopAll() error {
 		d.stop()
 	}
 	s.mu.Unlock()
-	_, err := bounded(func() (any, error) { s.running.Wait(); return nil, nil })
+	err := bounded(func() error { s.running.Wait(); return nil })
 	return fault.Wrap(fault.Unavailable, err, "a disk was not closed")
 }
 
@@ -183,7 +187,7 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 		g.Defer("lock", func(context.Context) error { return lock.Close() })
 	}
 	nodes := map[string]func() error{}
-	if err := s.startNodes(g, d, nodes); err != nil {
+	if err := cmp.Or(s.removeMovedFiles(d), s.startNodes(g, d, nodes)); err != nil {
 		return err
 	}
 	s.setState(d, nil)
@@ -204,20 +208,25 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 func (s *Set) check(g *lifecycle.Group, d *disk, nodes map[string]func() error, probed *time.Time) error {
 	err := s.update(d)
 	if err == nil {
-		_, err = bounded(func() (any, error) {
+		err = bounded(func() error {
 			for _, failing := range nodes {
 				if failing() != nil && time.Since(*probed) > diskprobe.Every {
 					*probed = time.Now()
-					return nil, atomicfile.Write(filepath.Join(d.Path, catalog.ServiceBlocks, ".check"), []byte{0})
+					return atomicfile.Write(filepath.Join(d.Path, catalog.ServiceBlocks, ".check"), []byte{0})
 				}
 			}
-			return nil, nil
+			return nil
 		})
 	}
-	if err != nil && !osfile.IsDiskFull(err) && !errors.Is(err, syscall.EDQUOT) {
+	if failed(err) {
 		return err
 	}
 	return s.startNodes(g, d, nodes)
+}
+
+// failed reports whether an error means more than a full disk.
+func failed(err error) bool {
+	return err != nil && !osfile.IsDiskFull(err) && !errors.Is(err, syscall.EDQUOT)
 }
 
 // startNodes starts those nodes of a disk that are not running yet.
@@ -307,7 +316,7 @@ func setAside(path string, names ...string) error {
 			err = os.Rename(filepath.Join(path, name), filepath.Join(aside, name))
 		}
 	}
-	return err
+	return cmp.Or(err, atomicfile.Sync(aside), atomicfile.Sync(path))
 }
 
 // Warnings names each offline disk with the next step, and a layout change that cannot begin.
