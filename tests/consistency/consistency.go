@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,13 +24,16 @@ import (
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/consistency/workload"
+	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
 // Run is one run of all workloads against one cluster.
 type Run struct {
 	Cluster *fleet.Fleet
-	Plan    plan.Plan
+	// Server is used instead of a Cluster. It needs a Script, which gets no nemesis.
+	Server *harness.Server
+	Plan   plan.Plan
 	// Script, if set, is played instead of the plan's faults.
 	Script func(context.Context, *nemesis.Nemesis) error
 	// Load says how many clients there are and how fast they are.
@@ -80,13 +84,7 @@ func (r Run) Do(ctx context.Context) (Report, error) {
 		return Report{}, err
 	}
 	registers, sets, objects, items := check.NewHistory(), check.NewHistory(), check.NewHistory(), check.NewHistory()
-	var gateways, k2v []*workload.Client
-	for _, m := range r.Cluster.Members() {
-		if m.Service == fleet.Gateway {
-			gateways = append(gateways, workload.NewClient(m.API, r.Cluster.Client(m.Zone)))
-			k2v = append(k2v, workload.NewK2VClient(m.K2V, r.Cluster.Client(m.Zone)))
-		}
-	}
+	gateways, k2v := r.clients()
 	load := func(h *check.History, salt uint64) workload.Load {
 		return workload.Load{
 			Seed: r.Plan.Seed ^ salt, Gateways: gateways, History: h, Think: r.Load.Think, Prefix: fmt.Sprintf("%d/", r.Plan.Seed),
@@ -97,7 +95,7 @@ func (r Run) Do(ctx context.Context) (Report, error) {
 	obj := &workload.Objects{Load: load(objects, 3<<40), Keys: 2}
 	itm := &workload.Items{Load: load(items, 4<<40), Keys: 4, Patience: longestPoll(r.Plan.Length)}
 	itm.Gateways = k2v
-	if len(r.Cluster.Small()) > 0 {
+	if r.Cluster != nil && len(r.Cluster.Small()) > 0 {
 		obj.Room, obj.Length = smallRoom<<20, r.Plan.Length
 	}
 	during, stop := context.WithCancel(ctx)
@@ -120,11 +118,6 @@ func (r Run) Do(ctx context.Context) (Report, error) {
 	start(r.Load.Followers, itm.Follow)
 	n := nemesis.Nemesis{Cluster: r.Cluster, Now: registers.Now, Say: r.Say}
 	windows, trouble := r.suffer(ctx, &n)
-	for _, d := range r.Cluster.Deaths() {
-		if name, _, _ := strings.Cut(d, " "); !slices.Contains(r.Cluster.Small(), name) {
-			trouble = errors.Join(trouble, errors.New(d))
-		}
-	}
 	// What a healed cluster answers counts too: it shows what was lost.
 	calm := time.NewTimer(2 * time.Second)
 	defer calm.Stop()
@@ -146,20 +139,32 @@ func (r Run) Do(ctx context.Context) (Report, error) {
 
 // setUpBucket has the bucket keep versions and send events, if the run is to have these.
 func (r Run) setUpBucket(ctx context.Context) (err error) {
-	for _, m := range r.Cluster.Members() {
-		if m.Service != fleet.Gateway {
-			continue
-		}
-		c := workload.NewClient(m.API, r.Cluster.Client(m.Zone))
-		if r.Versioned {
-			err = c.KeepVersions(ctx)
-		}
-		if err == nil && r.Listener != nil {
-			err = c.Notify(ctx)
-		}
-		return err
+	gateways, _ := r.clients()
+	if len(gateways) == 0 {
+		return errors.New("there is no gateway")
 	}
-	return errors.New("there is no gateway")
+	if r.Versioned {
+		err = gateways[0].KeepVersions(ctx)
+	}
+	if err == nil && r.Listener != nil {
+		err = gateways[0].Notify(ctx)
+	}
+	return err
+}
+
+// clients returns an S3 and a K2V client for each gateway.
+func (r Run) clients() (s3, k2v []*workload.Client) {
+	if r.Server != nil {
+		over := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32}}
+		return append(s3, workload.NewClient(r.Server.S3, over)), append(k2v, workload.NewK2VClient(r.Server.K2V, over))
+	}
+	for _, m := range r.Cluster.Members() {
+		if m.Service == fleet.Gateway {
+			s3 = append(s3, workload.NewClient(m.API, r.Cluster.Client(m.Zone)))
+			k2v = append(k2v, workload.NewK2VClient(m.K2V, r.Cluster.Client(m.Zone)))
+		}
+	}
+	return s3, k2v
 }
 
 // longestPoll is how long a poll waits at most in a run of some length: long ones
@@ -177,12 +182,21 @@ func longestPoll(length time.Duration) time.Duration {
 const pollLimit = 45 * time.Second
 
 // suffer plays the faults.
-func (r Run) suffer(ctx context.Context, n *nemesis.Nemesis) ([]check.Window, error) {
-	if r.Script == nil {
-		return n.Run(ctx, r.Plan)
+func (r Run) suffer(ctx context.Context, n *nemesis.Nemesis) (windows []check.Window, err error) {
+	switch {
+	case r.Server != nil:
+		return nil, r.Script(ctx, nil)
+	case r.Script == nil:
+		windows, err = n.Run(ctx, r.Plan)
+	default:
+		err = errors.Join(r.Script(ctx, n), n.Heal(context.WithoutCancel(ctx)))
 	}
-	err := r.Script(ctx, n)
-	return nil, errors.Join(err, n.Heal(context.WithoutCancel(ctx)))
+	for _, d := range r.Cluster.Deaths() {
+		if name, _, _ := strings.Cut(d, " "); !slices.Contains(r.Cluster.Small(), name) {
+			err = errors.Join(err, errors.New(d))
+		}
+	}
+	return windows, err
 }
 
 // part is the history of one workload.

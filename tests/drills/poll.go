@@ -2,11 +2,17 @@ package drills
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/tests/harness"
 )
 
 // Poll calls the given function until it returns nil or the timeout has passed, and returns the
@@ -45,4 +51,15 @@ func fetch(ctx context.Context, c *http.Client, url string) (string, error) {
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
 	return string(b), err
+}
+
+// DisksRedundant returns nil if all disks of a server are online and hold all of their data.
+func DisksRedundant(admin string) error {
+	var update adminv2.DiskUpdateState
+	var health adminv2.ClusterHealth
+	err := errors.Join(harness.AdminCall(admin, "POST", "/v2/UpdateDisks", adminv2.DiskUpdate{}, &update), harness.AdminCall(admin, "GET", "/v2/GetClusterHealth", nil, &health))
+	if err == nil && (!update.Done || len(update.Warnings) > 0 || health.Disks == nil || slices.ContainsFunc(health.Disks.Disks, func(d adminv2.DiskStatus) bool { return d.State != "ok" })) {
+		return fmt.Errorf("the disks are not in sync: %+v, %+v", update, health.Disks)
+	}
+	return err
 }

@@ -1,0 +1,72 @@
+package drills
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"hangar.example/hangar.git/tests/harness"
+)
+
+// Disk is an ext4 file system on a loop device.
+type Disk struct {
+	Path string
+	t    testing.TB
+}
+
+// NewDisks mounts n empty disks until the test ends, and returns them with their paths.
+func NewDisks(t testing.TB, n int) (disks []*Disk, paths []string) {
+	t.Helper()
+	if _, err := os.Stat("/dev/loop-control"); err != nil || os.Getuid() != 0 {
+		t.Skip("needs root and loop devices")
+	}
+	harness.Program(t, "xfs_io")
+	for range n {
+		d := &Disk{Path: filepath.Join(t.TempDir(), "disk"), t: t}
+		t.Cleanup(func() { d.run("! mountpoint -q disk || umount --lazy disk") })
+		d.run("mkdir disk")
+		d.MountNew()
+		disks, paths = append(disks, d), append(paths, d.Path)
+	}
+	return disks, paths
+}
+
+func (d *Disk) run(script string) {
+	d.t.Helper()
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir = filepath.Dir(d.Path)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		d.t.Fatalf("%s: %v: %s", script, err, out)
+	}
+}
+
+// MountNew mounts an empty file system in place of an unmounted one.
+func (d *Disk) MountNew() {
+	d.run("rm -f image; truncate -s 2G image; mkfs.ext4 -q -m 0 -J size=8 -N 4096 image; mount -o loop image disk")
+}
+
+// Unmount detaches the file system, even while files are open.
+func (d *Disk) Unmount() { d.run("umount --lazy disk") }
+
+// Mount undoes Unmount.
+func (d *Disk) Mount() { d.run("mount -o loop image disk") }
+
+// Wipe deletes all files.
+func (d *Disk) Wipe() { d.run("until find disk -mindepth 1 -delete; do :; done") }
+
+// Fail makes all I/O return EIO, and discards the writes that were not synced.
+func (d *Disk) Fail() { d.run("xfs_io -x -c shutdown disk") }
+
+// Hang blocks all writes while the callback runs.
+func (d *Disk) Hang(during func()) {
+	d.run("fsfreeze --freeze disk")
+	defer d.run("fsfreeze --unfreeze disk")
+	during()
+}
+
+// Snapshot copies a disk that hangs or has failed.
+func (d *Disk) Snapshot() { d.run("cp --sparse=always image snapshot") }
+
+// MountSnapshot mounts that copy in place of the unmounted file system.
+func (d *Disk) MountSnapshot() { d.run("mv snapshot image; mount -o loop image disk") }
