@@ -89,7 +89,7 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 
 // checkRedundancy returns an error unless Hangar has each object on two working drives.
 func checkRedundancy(c *command.CLI, cmd *cobra.Command) error {
-	h, err := command.Fetch[adminv2.ClusterHealth](c, cmd, "GetClusterHealth", nil)
+	h, err := command.Fetch(c, cmd, adminclient.GetClusterHealth)
 	reason := "Hangar has one copy on this machine. For two, start the server with HANGAR_DISK_COPIES=2"
 	switch {
 	case err != nil:
