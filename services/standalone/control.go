@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
@@ -37,6 +39,9 @@ func (c commands) ControlExport(ctx context.Context, at cli.ControlAt, file stri
 // ControlRestore rebuilds the control state from the newest of files, and says
 // which that was. Without any it takes the copies in the directory.
 func (c commands) ControlRestore(ctx context.Context, at cli.ControlAt, files []string, force bool) (string, error) {
+	if err := disks.CheckDataDir(at.Dir); err != nil {
+		return "", err
+	}
 	if len(files) == 0 {
 		if at.Dir == "" {
 			return "", errors.New("specify the copies to restore: every process with a data directory keeps one, " + process.ControlCopy)
@@ -129,7 +134,7 @@ func withControl(ctx context.Context, at cli.ControlAt, timeout time.Duration, d
 // missing.
 func openBroker(g *lifecycle.Group, dir string) (*natsd.Server, error) {
 	place, err := recovery.Find(dir)
-	if err != nil {
+	if err := cmp.Or(err, disks.CheckDataDir(dir)); err != nil {
 		return nil, err
 	}
 	if membership.HostedElsewhere(dir) {

@@ -8,8 +8,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/meta"
+	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
@@ -36,12 +38,15 @@ func (c *Config) openDisks() (err error) {
 		Paths: c.Disks, Dir: c.Dir, Origin: c.origin, Spread: c.Blocks.DataDirs != "", Copies: c.DiskCopies, MustExist: !c.NewStore, Check: takeover.CheckDataDir,
 	}
 	if c.volume != "" { // hangar minio server has checked its drives
-		o.Check = func(string) error { return nil }
+		o.Check, o.Folder = func(string) error { return nil }, datadir.InVolume
 	}
 	if c.disks, err = disks.Open(o); err != nil {
 		return err
 	}
 	c.Meta.Disks, c.Blocks.Disks = max(c.disks.Len(), 2), max(c.disks.Len(), 2)
+	if c.Dir == "" && c.dataLink == "" {
+		c.Notices = append(c.Notices, fmt.Sprintf("Commands need --data with a working disk, or with the data directory: hangar --data %s status", shell.Path(c.disks.Dir)))
+	}
 	c.Dir, c.Notices = c.disks.Dir, append(c.Notices, c.disks.Notices...)
 	return nil
 }

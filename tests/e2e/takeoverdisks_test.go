@@ -40,7 +40,7 @@ func TestTakeoverKeepsRedundancy(t *testing.T) {
 	p = v.startWithout(v.dir + "/d1")
 	must(t, facts.Check(v.ctx, v.root))
 	v.hangar(6, "--accept-no-redundancy", "minio", "cleanup", "--yes", "--force")
-	v.hangar(0, "complete", "disk", "replace", v.dir+"/d1/.hangar")
+	v.hangar(0, "complete", "disk", "replace", v.dir+"/d1")
 	v.hangar(0, "are deleted", "minio", "cleanup", "--yes", "--force")
 	p.Kill()
 

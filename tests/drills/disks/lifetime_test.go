@@ -124,6 +124,7 @@ func TestAddDrainAndThreeCopies(t *testing.T) {
 		m.hangar("disk", "replace", paths[0], paths[3])
 	})
 	m.Stop()
+	m.refuses("one of several disks", "--data", paths[1], "control", "restore")
 	unplug(t, paths[0])
 	m.Env = append(m.Env, setting([]string{paths[4], paths[0], paths[1]}), "HANGAR_DISK_COPIES=3")
 	m.Restart()

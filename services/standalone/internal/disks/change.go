@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/datadir"
@@ -142,8 +143,11 @@ func (s *Set) change(ctx context.Context, c adminv2.DiskUpdate) (err error) {
 		return fmt.Errorf("%d copies are not possible: there can be 1 to 3, and each needs a disk", c.Copies)
 	}
 	for _, path := range []*string{&c.Add, &c.Remove} {
-		if *path != "" {
-			*path = filepath.Clean(*path)
+		if *path == "" {
+			continue
+		}
+		if *path = filepath.Clean(*path); !strings.HasPrefix(filepath.Base(*path), s.o.Folder) {
+			*path = filepath.Join(*path, s.o.Folder)
 		}
 	}
 	var old, added *disk

@@ -64,6 +64,14 @@ type marker struct {
 // IsMember reports whether a directory is a disk or the data directory of a server with several disks.
 func IsMember(dir string) bool { return exists(dir, markerFile) || exists(dir, manifestFile) }
 
+// CheckDataDir refuses a disk, whose copy of the control state the server would overwrite.
+func CheckDataDir(dir string) error {
+	if dir != "" && exists(dir, markerFile) && !exists(dir, "nats") {
+		return fmt.Errorf("%s is one of several disks: name the data directory that the server prints at startup", dir)
+	}
+	return nil
+}
+
 // Listed returns the disks that were named at the last start of a directory's server.
 func Listed(dir string) (paths []string) {
 	var m manifest

@@ -28,6 +28,8 @@ type Options struct {
 	Spread bool
 	// Copies is the number of disks that hold each object; 0 keeps it, and means 2 for a new store.
 	Copies int
+	// Folder, unless empty, is the subdirectory that is meant when a command names a whole drive.
+	Folder string
 	// MustExist refuses to create a store.
 	MustExist bool
 	// Check refuses a directory that must not become a disk.

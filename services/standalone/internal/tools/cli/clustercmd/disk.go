@@ -18,7 +18,7 @@ import (
 func diskCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "disk", GroupID: "cluster", Short: "Add, replace and remove the disks of a server",
-		Long: `Change the disks of a running hangar server --disks. hangar status lists them.
+		Long: `Change the disks of a running hangar server --disks.
 Each command shows the progress until all data is in place. If you interrupt it,
 the server completes the change on its own.`,
 		Example: "  hangar disk add /mnt/d\n  hangar disk replace /mnt/b",
@@ -32,7 +32,9 @@ the server completes the change on its own.`,
 		},
 	}
 	replace.Flags().BoolVar(&giveUp, "give-up", false, "replace a lost disk although it had the only copy of some objects")
-	cmd.AddCommand(replace, &cobra.Command{
+	list := statusCommand(c)
+	list.Use, list.GroupID, list.Short, list.Long, list.Example = "list", "", "List the disks, as hangar status does", "", "  hangar disk list"
+	cmd.AddCommand(list, replace, &cobra.Command{
 		Use: "add PATH", Short: "Add a disk, and move its share of the data to it", Args: cobra.ExactArgs(1), Example: "  hangar disk add /mnt/d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return updateDisks(c, cmd, adminv2.DiskUpdate{Add: args[0]})
