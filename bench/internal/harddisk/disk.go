@@ -20,7 +20,6 @@ const imageName = "image"
 type Disk struct {
 	Dir    string
 	device string
-	server *exec.Cmd
 }
 
 // New creates dir and mounts an empty disk of 8 GiB on it.
@@ -49,36 +48,43 @@ func (d *Disk) attach() error {
 	if err := os.Mkdir(d.Dir, 0o755); err != nil {
 		return err
 	}
-	d.server = exec.Command("/proc/self/exe", "-"+ServeFlag, d.Dir)
-	d.server.Stderr = os.Stderr
-	mounted, err := d.server.StdoutPipe()
+	server := exec.Command("/proc/self/exe", "-"+ServeFlag, d.Dir)
+	server.Stderr = os.Stderr
+	mounted, err := server.StdoutPipe()
 	if err != nil {
 		return err
 	}
-	if err := d.server.Start(); err != nil {
+	if err := server.Start(); err != nil {
 		return err
 	}
 	if _, err = io.ReadAll(mounted); err == nil {
 		d.device, err = output("losetup", "--find", "--show", "--direct-io=on", filepath.Join(d.Dir, imageName))
 	}
-	return errors.Join(err, run("umount", "--lazy", d.Dir)) // the loop device keeps the image open
+	go func() { _ = server.Wait() }()            // it prints its own errors
+	return errors.Join(err, d.unmount("--lazy")) // the loop device keeps the image open
 }
 
 func (d *Disk) detach() error {
-	if err := run("losetup", "--detach", d.device); err != nil {
-		return err
-	}
-	return d.server.Wait()
+	return run("losetup", "--detach", d.device)
 }
 
-// Close unmounts the disk and frees its memory. It waits until all files on the disk are closed.
+// unmount also replaces the mount point. That removes the copies of the mount in namespaces that
+// were created meanwhile, which would keep the file system and its caches alive.
+func (d *Disk) unmount(flags ...string) error {
+	if err := run("umount", append(flags, d.Dir)...); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(d.Dir), os.Mkdir(d.Dir, 0o755))
+}
+
+// Close unmounts the disk. Its FUSE process exits when the last file on it is closed.
 func (d *Disk) Close() error {
-	return errors.Join(run("umount", "--lazy", d.Dir), d.detach())
+	return errors.Join(d.unmount("--lazy"), d.detach())
 }
 
 // Remount drops the disk's data, directories and inodes from the kernel's caches.
 func (d *Disk) Remount() error {
-	if err := run("umount", d.Dir); err != nil {
+	if err := d.unmount(); err != nil {
 		return err
 	}
 	return run("mount", d.device, d.Dir)
