@@ -78,7 +78,7 @@ func (s *Service) newRepair(g *lifecycle.Group, set *work.Set, st *store.Store) 
 		Store: st, Network: network, Verifier: s.deps.Verifier, Self: s.node,
 		Ring: ring, Skip: s.skip, Changed: s.deps.Control.Changed,
 		Interval: s.cfg.RepairInterval, Concurrency: func() int { return int(concurrency.Load()) },
-		Line: meter, Witnessed: new(atomic.Int64), Work: set, Log: s.log,
+		Line: meter, Work: set, Log: s.log,
 	}
 	r := &repair{network: network}
 	if r.worker, err = resync.NewWorker(d); err != nil {

@@ -42,8 +42,10 @@ type Mover struct {
 	Deps
 	// Given counts references given up.
 	Given atomic.Int64
-	wake  chan struct{}
-	work  *work.Worker
+	// Witnessed counts the blocks that the last pass could not hand over to their keepers.
+	Witnessed atomic.Int64
+	wake      chan struct{}
+	work      *work.Worker
 
 	mu     sync.Mutex
 	epoch  uint64                     // guarded by mu: that what follows is of

@@ -179,8 +179,8 @@ func (s *Store) commit(b *kv.Batch) error {
 	defer s.changes.Add(1)
 	began := b.Clock()
 	err := txn.Commit()
-	if err == nil && s.isolator != nil {
-		err = s.isolator.err
+	if err == nil {
+		err = s.isolator.persist()
 	}
 	if err == nil && !msyncIsDurable && !s.opt.NoSync {
 		err = s.syncFiles()

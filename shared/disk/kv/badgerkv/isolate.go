@@ -46,9 +46,20 @@ func logOf(memtable reflect.Value) *z.MmapFile {
 
 // Debugf writes a commit to the disk after Badger has logged it, and before readers can see it.
 func (i *isolator) Debugf(format string, _ ...any) {
-	if format == "Sending updates to subscribers" && i.err == nil {
+	if format == "Sending updates to subscribers" {
+		_ = i.persist() // the commit's own call returns the error
+	}
+}
+
+// persist makes sure that the last commit is written, even if Badger has not called Debugf. With a
+// nil isolator, Badger has written it.
+func (i *isolator) persist() error {
+	if i == nil {
+		return nil
+	} else if i.err == nil {
 		i.err = i.writeLog(i.store.db.Load())
 	}
+	return i.err
 }
 
 // writeLog writes the new entries of the current log. Badger has written the first commit of a new
@@ -56,7 +67,7 @@ func (i *isolator) Debugf(format string, _ ...any) {
 func (i *isolator) writeLog(db *badger.DB) (err error) {
 	memtable := private(reflect.ValueOf(db), "mt")
 	log, end := logOf(memtable), private(memtable, "wal", "writeAt").Uint()
-	if log == i.log {
+	if log == i.log && end > i.written {
 		if _, err = log.Fd.WriteAt(log.Data[i.written:end], int64(i.written)); err == nil && !i.store.opt.NoSync {
 			err = osfile.SyncData(log.Fd)
 		}

@@ -217,8 +217,8 @@ func (s *Store) rewrite(keys [][]byte, lost damages) error {
 			}
 			return err
 		})
-		if err == nil && s.isolator != nil {
-			err = s.isolator.err
+		if err == nil {
+			err = s.isolator.persist()
 		}
 		if err != nil {
 			return err
