@@ -34,8 +34,10 @@ func ServeBarrier(s rpc.Server, await func(ctx context.Context, revision uint64)
 // of revision, and of the replicas of each partition of ring so many that every
 // majority of them holds one that has; nil is no ring. When ctx ends first, or a
 // node fails, the error (Unavailable) names those that have not: the change
-// itself stands, they follow later.
+// itself stands, they follow later. The node of a disk, which may hang, counts only
+// as a replica: its server's admin service answers for their common mirror.
 func AwaitRevision(ctx context.Context, c rpc.Caller, revision uint64, live []Node, ring *layout.Ring) error {
+	live = slices.DeleteFunc(slices.Clone(live), func(n Node) bool { return n.DiskPath != "" })
 	behind := map[object.NodeID]bool{}
 	for _, n := range live {
 		behind[n.ID] = true

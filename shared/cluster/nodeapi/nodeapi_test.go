@@ -274,3 +274,26 @@ func TestAwaitRevisionOfReplicas(t *testing.T) {
 		}
 	}
 }
+
+func TestAwaitRevisionNeedsOnlyAMajorityOfDisks(t *testing.T) {
+	server, ring := rpctest.NATS(t), &layout.Ring{Assign: [][]uint16{{0, 1, 2}}}
+	var live []nodeapi.Node
+	for disk := range uint64(3) {
+		conn := rpctest.Connect(t, server, rpc.Options{})
+		_, err := nodeapi.ServeBarrier(conn, func(_ context.Context, revision uint64) error {
+			if disk < revision {
+				return fault.New(fault.Internal, "the disk hangs")
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		live, ring.Nodes = append(live, nodeapi.Node{ID: conn.Node(), DiskPath: "/mnt/a"}), append(ring.Nodes, conn.Node())
+	}
+	for hung := range uint64(3) {
+		if err := nodeapi.AwaitRevision(t.Context(), rpctest.Connect(t, server, rpc.Options{}), hung, live, ring); (err == nil) != (hung < 2) {
+			t.Errorf("with %d hung disks: %v", hung, err)
+		}
+	}
+}

@@ -107,7 +107,7 @@ func (s *Set) Foreground() *Foreground { return s.foreground }
 // Worker adds a worker. Errors: Invalid (the default of its tranquility),
 // AlreadyExists (a variable of that name).
 func (s *Set) Worker(o WorkerOptions) (*Worker, error) {
-	w := &Worker{opts: o, set: s, state: nodeapi.Idle, since: time.Now(), changed: make(chan struct{})}
+	w := &Worker{opts: o, set: s, state: nodeapi.Idle, created: time.Now(), since: time.Now(), changed: make(chan struct{})}
 	if o.Tranquility != "" {
 		if err := w.setTranquility(o.Tranquility); err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
@@ -58,6 +59,7 @@ type Worker struct {
 	set     *Set
 	id      uint64
 	results Results
+	created time.Time
 
 	mu          sync.Mutex
 	state       nodeapi.WorkerState // guarded by mu: Busy, Idle or Done
@@ -124,10 +126,10 @@ func (w *Worker) Busy() { w.become(nodeapi.Busy) }
 func (w *Worker) Idle() { w.become(nodeapi.Idle) }
 
 // Result notes how a piece of work ended. An error is counted and logged; nil
-// ends a row of errors.
+// ends a row of errors. Peers that are still starting are not worth a warning.
 func (w *Worker) Result(err error) {
 	w.results.Note(time.Now(), err)
-	if err != nil {
+	if err != nil && (!fault.Is(err, fault.Unavailable) || time.Since(w.created) > 10*time.Second) {
 		w.set.log.Warn("background work failed", slog.String("work", w.opts.Name), slog.Any("error", err))
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+	"google.golang.org/protobuf/proto"
 
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
@@ -22,6 +24,16 @@ func (m *Metrics) Add(g *lifecycle.Group, path string, node *prometheus.Registry
 	g.Defer("metrics", func(context.Context) error { m.nodes.Delete(node); return nil })
 }
 
+// sample is a metric whose value has been read. The registry would call a gauge's function without a
+// timeout.
+type sample struct {
+	prometheus.Metric
+	value dto.Metric
+	err   error
+}
+
+func (s *sample) Write(to *dto.Metric) error { proto.Merge(to, &s.value); return s.err }
+
 // Describe implements prometheus.Collector.
 func (*Metrics) Describe(chan<- *prometheus.Desc) {}
 
@@ -30,7 +42,15 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	var collecting sync.WaitGroup
 	all, timeout := make(chan prometheus.Metric), time.After(collectTimeout)
 	for _, node := range m.nodes.Range {
-		collecting.Go(func() { node.(prometheus.Collector).Collect(all) })
+		unread := make(chan prometheus.Metric)
+		go func() { node.(prometheus.Collector).Collect(unread); close(unread) }()
+		collecting.Go(func() {
+			for metric := range unread {
+				s := &sample{Metric: metric}
+				s.err = metric.Write(&s.value)
+				all <- s
+			}
+		})
 	}
 	go func() { collecting.Wait(); close(all) }()
 	for {

@@ -47,8 +47,6 @@ type StagedRole struct {
 	Tags          []string
 	// Witness makes a block node the witness, or a keeper; nil leaves the node as it is.
 	Witness *bool
-	// Disk is the path of the node's disk; empty leaves it as it is.
-	Disk string
 }
 
 // Parameters are what is to be so of the whole layout. The zero value of each keeps it.
@@ -149,9 +147,9 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 		service = cmp.Or(r.Service, o.serviceOf(l, node))
 	}
 	if r.CapacityBytes != nil && service != "" {
-		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags, Disk: r.Disk}}
+		c := catalog.RoleChange{Node: node, Role: &catalog.Role{Service: service, Zone: r.Zone, CapacityBytes: *r.CapacityBytes, Tags: r.Tags}}
 		if at >= 0 {
-			c.Role.Witness, c.Role.Disk = l.Roles[at].Witness, cmp.Or(r.Disk, l.Roles[at].Disk)
+			c.Role.Witness, c.Role.Disk = l.Roles[at].Witness, l.Roles[at].Disk
 		}
 		if r.Witness != nil {
 			c.Role.Witness = *r.Witness
@@ -178,7 +176,7 @@ func (o *Ops) stage(l *catalog.Layout, s *catalog.StagedLayout, r StagedRole) er
 }
 
 func sameRole(a, b catalog.Role) bool {
-	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && a.Witness == b.Witness && a.Disk == b.Disk && slices.Equal(a.Tags, b.Tags)
+	return a.Service == b.Service && a.Zone == b.Zone && a.CapacityBytes == b.CapacityBytes && a.Witness == b.Witness && slices.Equal(a.Tags, b.Tags)
 }
 
 // serviceOf is the service of a node by its role, or by what it says of itself; empty for

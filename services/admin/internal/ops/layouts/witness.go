@@ -42,9 +42,6 @@ func (o *Ops) checkReplicaFeatures(ctx context.Context, changes []catalog.RoleCh
 	if metaCopies < 0 || metaCopies > layout.MaxReplicationFactor {
 		return fault.New(fault.Invalid, "invalid metadata replication factor %d: the range is 1 to %d", metaCopies, layout.MaxReplicationFactor)
 	}
-	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Disk != "" }) {
-		return o.Require(ctx, feature.Disks, "A server with several disks")
-	}
 	if slices.ContainsFunc(changes, func(c catalog.RoleChange) bool { return c.Role != nil && c.Role.Witness }) {
 		return o.Require(ctx, feature.Replicas, "A witness")
 	}
@@ -123,7 +120,7 @@ func (o *Ops) Propose(ctx context.Context, roles []catalog.Role) error {
 	}
 	var staged []StagedRole
 	for _, r := range roles {
-		staged = append(staged, StagedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, CapacityBytes: &r.CapacityBytes, Disk: r.Disk})
+		staged = append(staged, StagedRole{ID: r.Node.Long(), Service: r.Service, Zone: r.Zone, CapacityBytes: &r.CapacityBytes})
 		if r.Witness {
 			staged[len(staged)-1].Witness = &r.Witness
 		}

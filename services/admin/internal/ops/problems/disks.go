@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
@@ -113,15 +114,20 @@ func margins(l *catalog.Layout, writable map[object.NodeID]bool) (redundant, spa
 	return redundant, spare
 }
 
-// offlineDisk returns the disk of a node that is down on a running server, and "" for other nodes.
-func offlineDisk(l *catalog.Layout, id object.NodeID, nodes map[object.NodeID]ops.Node) string {
-	if nodes[id].Up {
-		return ""
-	}
+// checkOfflineDisks returns the nodes of the running servers' offline disks. A disk that its server has
+// given up is marked as down, even if a hung node still announces itself.
+func (h *Health) checkOfflineDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node) map[object.NodeID]bool {
+	offline := map[object.NodeID]bool{}
 	for _, r := range diskRoles(l) {
-		if r.Node == id && slices.ContainsFunc(l.Roles, func(o catalog.Role) bool { return o.Zone == r.Zone && nodes[o.Node].Up }) {
-			return r.Disk
+		n := nodes[r.Node]
+		report := n.Hostname + ": " + r.Disk + ": "
+		if slices.ContainsFunc(h.Problems, func(p adminv2.Problem) bool { return p.Name == "disk-offline" && strings.Contains(p.Message, report) }) {
+			n.Up = false
+			nodes[r.Node], offline[r.Node] = n, true
+		} else if !n.Up && slices.ContainsFunc(l.Roles, func(o catalog.Role) bool { return o.Zone == r.Zone && nodes[o.Node].Up }) {
+			offline[r.Node] = true
+			h.add("disk-offline", "", "%s is offline", r.Disk)
 		}
 	}
-	return ""
+	return offline
 }

@@ -62,3 +62,13 @@ func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
 		}
 	}
 }
+
+func TestADiskThatItsServerHasStoppedIsOneProblem(t *testing.T) {
+	l, nodes := healthyDisks(3)
+	var h Health
+	h.add("disk-offline", "", "admin on box: /mnt/1: the disk does not respond")
+	h.checkStorage(l, nodes, nil)
+	if len(h.Problems) != 1 || h.Disks.MayFail || h.Disks.Disks[1].State != "offline" {
+		t.Errorf("got %+v and %+v", h.Problems, h.Disks)
+	}
+}

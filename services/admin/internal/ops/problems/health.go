@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
@@ -164,6 +163,7 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 		h.add("no-layout", "", "no layout has been applied yet")
 		return
 	}
+	offline := h.checkOfflineDisks(l, nodes)
 	h.Changing, h.StorageNodes = l.Joint(), len(l.Roles)
 	members := map[object.NodeID]string{} // includes nodes that are leaving, which have no role
 	for _, service := range catalog.StorageServices {
@@ -188,10 +188,8 @@ func (h *Health) checkStorage(l *catalog.Layout, nodes map[object.NodeID]ops.Nod
 		n := nodes[id]
 		n.ID, n.Service = id, service
 		readable[id], writable[id] = n.Up && (n.Failing == "" || n.ReadOnly), n.Up && n.Failing == ""
-		if disk := offlineDisk(l, id, nodes); disk == "" {
+		if !offline[id] {
 			h.checkStorageNode(n, l, joined)
-		} else if !slices.ContainsFunc(h.Problems, func(p adminv2.Problem) bool { return p.Name == "disk-offline" && strings.Contains(p.Message, disk) }) {
-			h.add("disk-offline", "", "%s is offline", disk) // the server has not reported the cause yet
 		}
 	}
 	h.checkDisks(l, nodes, writable)
