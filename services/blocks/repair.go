@@ -101,6 +101,13 @@ func (r *repair) mended() {
 	r.comparer.Now()
 }
 
+// Resync makes the node compare and hand over blocks now, because another node has come back.
+func (s *Service) Resync() {
+	if r := s.repair.Load(); r != nil {
+		r.mended()
+	}
+}
+
 // start begins the work once the node serves.
 func (r *repair) start(g *lifecycle.Group, ready <-chan struct{}) {
 	r.worker.Start(g, ready)

@@ -37,6 +37,9 @@ func (c *Config) rowsReserve() int64 {
 	return max(c.ReserveMiB/4, min(4*c.MemTableMiB, c.ReserveMiB/2)) << 20
 }
 
+// cacheDivisor gives the up to four nodes of a server's disks a third of one node's caches in total.
+func (c *Config) cacheDivisor() int { return max(3*min(c.Disks, 4), 1) }
+
 // Validate implements config.Validator.
 func (c *Config) Validate() error {
 	switch {

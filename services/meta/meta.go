@@ -274,7 +274,7 @@ func (s *Service) load(g *lifecycle.Group) (n node, err error) {
 		return n, err
 	}
 	n.writer = kv.NewCommitter(n.store)
-	if n.large, err = bodies.New(n.store, n.writer, bodies.Options{DeadShare: s.cfg.DeadShare, Log: s.log}); err != nil {
+	if n.large, err = bodies.New(n.store, n.writer, bodies.Options{DeadShare: s.cfg.DeadShare, CacheDivisor: s.cfg.cacheDivisor(), Log: s.log}); err != nil {
 		return n, err
 	}
 	bits := s.deps.Control.View().Cluster.PartitionBits
@@ -339,7 +339,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 	}
 	base, err := badgerkv.Open(s.rows, badgerkv.Options{
 		MemTableBytes: process.Staggered(s.node, s.cfg.MemTableMiB<<20),
-		CacheBytes:    s.cfg.CacheMiB << 20 / int64(min(max(2*s.cfg.Disks, 1), 8)),
+		CacheBytes:    s.cfg.CacheMiB << 20 / int64(s.cfg.cacheDivisor()),
 		Isolated:      s.cfg.Disks > 0,
 		ReserveBytes:  s.cfg.rowsReserve(),
 		NoSync:        true, // the journal syncs, if anything does

@@ -94,8 +94,12 @@ func (s *server) serve(ctx context.Context, n conns, before datadir.Access, read
 	// Only the gateway trades consistency: what decides over bodies and buckets
 	// does not.
 	loose := metaclient.New(n.gateway, rings, clock, metaclient.Options{Near: near, ReadOne: rings.ReadOne, WriteOne: rings.WriteOne, Zones: s.zones(n.gateway)})
+	var inFlight int64
+	if s.c.disks != nil {
+		inFlight = 8 << 20 // each disk has its own copy of these bytes
+	}
 	content, err := blockrpc.NewClient(n.gateway, rings.Blocks, blockrpc.Options{
-		Buffers: s.buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(s.c.Zone), Away: loose.Away,
+		Buffers: s.buffers, WriteOne: rings.WriteOne, Together: rings.HintsTogether, Far: rings.Far(s.c.Zone), Away: loose.Away, StragglerBytes: inFlight,
 	})
 	if err != nil {
 		return err

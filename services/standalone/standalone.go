@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"hangar.example/hangar.git/internal/clockguard"
@@ -277,6 +278,7 @@ type server struct {
 	// buffers is the memory that block client and block service share.
 	buffers     *blockcodec.Buffers
 	diskMetrics disks.Metrics
+	blockNodes  sync.Map // the latest *blocks.Service, by directory
 }
 
 func (c *Config) telemetry() (telemetry.Config, error) {

@@ -97,7 +97,12 @@ func (s *server) startBlocks(n storageNode, c blocks.Config, rows metaapi.Rows) 
 	}
 	id := identity("blocks", s.c, n.conn, c.Dir)
 	id.Failing, id.Disks = b.Failing, b.Disks
-	return b.Failing, s.serveNode(n, "blocks", id, b.Run, b.Ready())
+	err = s.serveNode(n, "blocks", id, b.Run, b.Ready())
+	s.blockNodes.Store(c.Dir, b)
+	for _, peer := range s.blockNodes.Range {
+		peer.(*blocks.Service).Resync()
+	}
+	return b.Failing, err
 }
 
 // serveNode runs a storage node, and announces it once it is ready.

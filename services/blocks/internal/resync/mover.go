@@ -202,6 +202,7 @@ func (m *Mover) run(ctx context.Context) error {
 		case <-changed:
 			retry.Reset()
 		case <-m.wake:
+			retry.Reset()
 		case <-t.C:
 		}
 		t.Stop()

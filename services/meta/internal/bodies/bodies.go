@@ -57,6 +57,8 @@ type Options struct {
 	// DeadShare is the share of dead bytes from which a segment is rewritten
 	// while there is plenty of room; 0.5.
 	DeadShare float64
+	// CacheDivisor reduces the cache of records where several nodes share a process.
+	CacheDivisor int
 	// Log gets what was found wrong.
 	Log *slog.Logger
 }
@@ -102,7 +104,7 @@ func New(j *journal.Store, writer *kv.Committer, opts Options) (*Log, error) {
 	}
 	l := &Log{journal: j, writer: writer, log: j.Log(), opts: opts, stuck: make(map[segment.ID]int64), noteBytes: startNote}
 	var err error
-	if l.recent, err = lru.New[segment.Location, []byte](recentRecords); err != nil {
+	if l.recent, err = lru.New[segment.Location, []byte](recentRecords / max(opts.CacheDivisor, 1)); err != nil {
 		return nil, err
 	}
 	usage, err := journal.Usage(j)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/skl"
 	"github.com/dgraph-io/ristretto/v2/z"
 
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv/badgerfile"
@@ -114,6 +115,10 @@ func (i *isolator) close(db *badger.DB) error {
 //
 //go:norace
 func shrinkMemtables(db *badger.DB, size int64) {
+	empty := (*skl.Skiplist)(private(reflect.ValueOf(db), "mt", "sl").UnsafePointer())
+	smaller := skl.NewSkiplist(size + db.MaxBatchSize() + db.MaxBatchCount()*int64(skl.MaxNodeSize))
+	smaller.OnClose = empty.OnClose
+	private(reflect.ValueOf(db), "mt", "sl").Set(reflect.ValueOf(smaller))
 	for _, owner := range []reflect.Value{reflect.ValueOf(db), private(reflect.ValueOf(db), "mt")} {
 		(*badger.Options)(private(owner, "opt").Addr().UnsafePointer()).MemTableSize = size
 	}

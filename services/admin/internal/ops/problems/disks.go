@@ -38,6 +38,13 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		return
 	}
 	stored, size := layouts.PartitionUse(&l.Blocks, l.Roles)
+	partitions := map[string]int64{} // by file system, which disks may share
+	for id, count := range stored {
+		if n := nodes[id]; n.FileSystem != "" {
+			partitions[n.FileSystem] += int64(count)
+			size = min(size, n.TotalBytes/partitions[n.FileSystem])
+		}
+	}
 	v := &adminv2.DiskOverview{Copies: l.Blocks.Copies(), UsableBytes: size * int64(len(l.Blocks.Assign))}
 	failed, unsafe, fileSystems := "", "", map[string]string{}
 	for _, r := range roles {
@@ -69,6 +76,8 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		v.Summary = "No disk may fail until the data has been copied."
 	case v.Redundant:
 		v.Summary = "A failed disk loses no data, but stops requests until you remove it. A third disk avoids that: hangar disk add PATH"
+	case v.Copies == 1 && len(v.Disks) > 1:
+		v.Summary = "No disk may fail: each object is stored once. To store it twice, run: hangar disk copies 2"
 	case v.Copies == 1:
 		v.Summary = "No disk may fail: each object is stored once. To add a disk, run: hangar disk add PATH"
 	default:

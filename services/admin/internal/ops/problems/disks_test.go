@@ -21,7 +21,7 @@ func healthyDisks(disks int) (*catalog.Layout, map[object.NodeID]ops.Node) {
 			id, path := object.NodeID{service[0], byte(i)}, fmt.Sprint("/mnt/", i)
 			ring.Nodes = append(ring.Nodes, id)
 			l.Roles = append(l.Roles, catalog.Role{Node: id, Service: service, Zone: "box", Disk: path, CapacityBytes: 100})
-			nodes[id] = ops.Node{Up: true, FileSystem: path, Node: nodeapi.Node{Status: nodeapi.Status{Disk: &nodeapi.Disk{}}}}
+			nodes[id] = ops.Node{Up: true, TotalBytes: 100, AvailableBytes: 100, FileSystem: path, Node: nodeapi.Node{Status: nodeapi.Status{Disk: &nodeapi.Disk{}}}}
 		}
 	}
 	l.Blocks.LastIsWitness = disks == 3
@@ -56,6 +56,9 @@ func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
 		if len(v.Disks) != c.disks || v.Disks[0].State != c.state || !strings.Contains(v.Summary, c.summary) ||
 			v.MayFail != mayFail || v.Redundant != (mayFail || c.summary == "loses no data") {
 			t.Errorf("want %s and %q, got %+v", c.state, c.summary, v)
+		}
+		if shared := c.summary == "same file system"; shared && v.UsableBytes != 50 || !shared && v.UsableBytes != 100 {
+			t.Errorf("%s: %d bytes are usable", c.summary, v.UsableBytes)
 		}
 		if !n.Up && h.Problems[0].Name != "disk-offline" {
 			t.Errorf("an offline disk is reported as %+v", h.Problems)
