@@ -33,7 +33,7 @@ const (
 	handOverEvery = 30 * time.Second
 )
 
-var errNotFollowed = fault.New(fault.Unavailable, "the layout is not followed yet")
+var errNotFollowed = fault.New(fault.Unavailable, "the layout has not been adopted yet")
 
 // Mover fills the partitions that the node came to hold and gives up those that
 // it left. It needs no order: which they are stands in the ring and in the

@@ -12,9 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-// publicSid identifies the statement that --public and the console's Public access form manage.
-const publicSid = "AnybodyMayRead"
-
 // setPublic applies update together with --public or --private, and verifies the effective access.
 func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, update adminv2.BucketUpdate) error {
 	b, err := c.FindBucket(cmd, bucket)
@@ -36,9 +33,9 @@ func setPublic(c *command.CLI, cmd *cobra.Command, bucket string, public bool, u
 	return err
 }
 
-// publicPolicy returns the bucket's policy setting with or without the statement that allows
-// anonymous downloads. Other statements are kept. The result is nil if no statement remains.
+// publicPolicy adds or removes the statement for anonymous downloads. An empty policy becomes nil.
 func publicPolicy(b adminv2.BucketInfo, public bool) (json.RawMessage, error) {
+	const publicSid = "AnybodyMayRead" // shared with the console's Public access form
 	if public && len(b.GlobalAliases) == 0 {
 		return nil, errors.New("anonymous clients need a global alias: add one with hangar bucket alias")
 	}
