@@ -99,10 +99,11 @@ func (c *cluster) syncs(id object.NodeID) uint64 {
 }
 
 // TestReplicasWriteSequentially checks that an upload and a refill each take one sync, and that the
-// refill keeps the order of the blocks.
+// refill of a new node or a replaced disk keeps the order of the blocks.
 func TestReplicasWriteSequentially(t *testing.T) {
 	t.Parallel()
 	const count = 64
+	first, second := t.TempDir(), t.TempDir()
 	c := newCluster(t, 2, 2)
 	upload, position := c.NewUpload(blocktest.Owner()), make(map[object.Hash]int)
 	for i := range count {
@@ -114,13 +115,25 @@ func TestReplicasWriteSequentially(t *testing.T) {
 		t.Fatal(err)
 	}
 	spare := c.newNode()
-	c.nodes[spare] = startWith(t, c.nats, nil, c.ctl, c.dirs[spare], c.meta, func(cfg *blocks.Config) { cfg.RepairConcurrency = 1 })
+	startOn := func(disks string) {
+		c.nodes[spare] = startWith(t, c.nats, nil, c.ctl, c.dirs[spare], c.meta, func(cfg *blocks.Config) { cfg.RepairConcurrency, cfg.DataDirs = 1, disks })
+	}
+	startOn(first)
 	c.changeTo(assignment(c.ids...))
 	for _, id := range c.ids {
 		if n := c.syncs(id); n != 1 {
 			t.Errorf("node %s: %d syncs", id, n)
 		}
 	}
+	c.stop(spare)
+	if err := os.RemoveAll(first); err != nil {
+		t.Fatal(err)
+	}
+	startOn(first + "=lost," + second)
+	c.until("the replaced disk is refilled", func() bool {
+		d, err := c.At(spare).Digests(t.Context(), 0, blockapi.Span{}, blockapi.Digest{})
+		return err == nil && d.Complete
+	})
 	listed := 0
 	for l := (blockapi.Listing{DiskOrder: blockapi.Partitions{0xff}, Bytes: 2000}); ; {
 		page, err := c.At(spare).List(t.Context(), l)

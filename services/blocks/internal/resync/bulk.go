@@ -13,12 +13,11 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-const (
-	// seekBytes is about what a hard disk reads in the time of one seek.
-	seekBytes = 2 << 20
-	// bulkSources is the number of nodes that are scanned at once.
-	bulkSources = 4
-)
+// bulkSources is the number of nodes that are scanned at once.
+const bulkSources = 4
+
+// seekCost is about how many bytes a hard disk can scan in the time of reading the blocks one by one.
+func seekCost(d blockapi.Digest) float64 { return float64(d.Blocks*(2<<20) + d.Bytes) }
 
 // bulkCopy copies the blocks of many partitions in the order of their source's disk, once per epoch.
 // Filling one partition after the other costs the source a seek per block, and scatters each object.
@@ -26,14 +25,16 @@ const (
 func (m *Mover) bulkCopy(ctx context.Context, ring *layout.Ring, partitions []layout.Partition) {
 	bySource := make(map[object.NodeID]blockapi.Partitions)
 	for _, p := range partitions {
-		nodes, first := m.keepers(ring, p), false
-		if len(nodes) > 0 && ring.Bits >= blockapi.LeastSetBits {
-			m.mu.Lock()
-			first, m.copied[p] = !m.copied[p], true
-			m.mu.Unlock()
-		}
-		if !first {
+		nodes := m.keepers(ring, p)
+		m.mu.Lock()
+		tried := m.copied[p]
+		m.copied[p] = true
+		m.mu.Unlock()
+		if tried || len(nodes) == 0 || ring.Bits < blockapi.LeastSetBits {
 			continue
+		}
+		if final := ring.Sets(p)[len(ring.Sets(p))-1]; slices.ContainsFunc(nodes, final.Has) { // a leaving node may be dead
+			nodes = slices.DeleteFunc(nodes, func(n object.NodeID) bool { return !final.Has(n) })
 		}
 		// Always the same choice, so that few disks are scanned.
 		n := slices.MinFunc(nodes, func(a, b object.NodeID) int { return slices.Compare(a[:], b[:]) })
@@ -59,13 +60,17 @@ func (m *Mover) keepers(ring *layout.Ring, p layout.Partition) []object.NodeID {
 }
 
 func (m *Mover) bulkCopyFrom(ctx context.Context, ring *layout.Ring, n object.NodeID, wanted blockapi.Partitions) error {
-	peer := m.Network.At(n)
-	var mine, theirs, all blockapi.Digest
+	peer, everything := m.Network.At(n), slices.Repeat([]byte{0xff}, len(wanted))
+	var mine, allMine, theirs, allTheirs blockapi.Digest
 	var g errgroup.Group
 	g.Go(func() (err error) { mine, err = m.Store.Sum(ctx, wanted); return err })
+	g.Go(func() (err error) { allMine, err = m.Store.Sum(ctx, everything); return err })
 	g.Go(func() (err error) { theirs, err = peer.Sum(ctx, wanted); return err })
-	g.Go(func() (err error) { all, err = peer.Sum(ctx, slices.Repeat([]byte{0xff}, len(wanted))); return err })
-	if err := g.Wait(); err != nil || (theirs.Blocks-mine.Blocks)*seekBytes+theirs.Bytes-mine.Bytes <= all.Bytes {
+	g.Go(func() (err error) { allTheirs, err = peer.Sum(ctx, everything); return err })
+	usage, err := m.Store.Usage()
+	err = errors.Join(err, g.Wait())
+	present := min(float64(usage.Blocks)/float64(max(allMine.Blocks, 1)), 1) // digests include a lost directory
+	if err != nil || seekCost(theirs)-present*seekCost(mine) <= float64(allTheirs.Bytes) {
 		return err // seeking to the missing blocks is faster than reading the whole disk
 	}
 	m.mu.Lock()

@@ -196,7 +196,8 @@ func (c *Comparer) comparePartitions(ctx context.Context, ring *layout.Ring, don
 	for i, together := 0, 1; i < ring.Partitions(); i += together {
 		p := layout.Partition((start + i) % ring.Partitions())
 		peers, member := others(ring, p, c.Self)
-		if together = 1; !member || ring.StandsBy(p, c.Self) {
+		// The mover fills a new replica much faster, and the end of the change begins another round.
+		if together = 1; !member || ring.StandsBy(p, c.Self) || !ring.Sets(p)[0].Has(c.Self) || ring.WitnessOf(p) == c.Self {
 			continue
 		}
 		together = min(alike(ring, p, c.Self), ring.Partitions()-i)

@@ -68,7 +68,8 @@ var _ nodeapi.Transferer = (*Mover)(nil)
 
 // NewMover returns a Mover; Start makes it work. Errors: those of Work.
 func NewMover(d Deps) (*Mover, error) {
-	m := &Mover{Deps: d, wake: make(chan struct{}, 1), filled: make(map[layout.Partition]*fill), sure: make(map[layout.Partition]bool)}
+	m := &Mover{Deps: d, wake: make(chan struct{}, 1), filled: make(map[layout.Partition]*fill), sure: make(map[layout.Partition]bool),
+		copied: make(map[layout.Partition]bool)}
 	var err error
 	// An operator waits for what it fills: it rests only when told to.
 	m.work, err = d.Work.Worker(work.WorkerOptions{Name: "move", Tranquility: "0"})
@@ -165,7 +166,7 @@ func (m *Mover) Now() {
 func (m *Mover) reset(epoch uint64) {
 	if epoch > m.epoch {
 		m.epoch, m.skip, m.err, m.expected = epoch, nil, "", blockapi.Digest{}
-		m.copied = make(map[layout.Partition]bool)
+		clear(m.copied)
 		clear(m.filled)
 		clear(m.sure)
 	}
@@ -247,7 +248,7 @@ func (m *Mover) Pass(ctx context.Context) error {
 	m.mu.Unlock()
 	var needed []layout.Partition
 	for p := range layout.Partition(ring.Partitions()) {
-		if held, follows := m.Store.Held(p); follows && !ring.StandsBy(p, m.Self) && (!held.Complete || m.doubts(p)) {
+		if held, follows := m.Store.Held(p); follows && ring.Holds(p, m.Self) && !ring.StandsBy(p, m.Self) && (!held.Complete || m.doubts(p)) {
 			needed = append(needed, p)
 		}
 	}
