@@ -26,16 +26,18 @@ func (l *Log) AppendTo(lane Lane, b blockapi.Block) (Location, error) {
 	return l.append(lane, b, l.opts.ReserveBytes)
 }
 
-// The units of writeback for a single writer, and for several. File systems allocate space at
-// writeback, so short runs of several files would interleave on the disk.
-const shortRun, longRun = 1 << 20, 16 << 20
+// The units of writeback. File systems allocate space at writeback, so concurrent writers use long
+// runs, or their files would interleave. Their first run is shorter, so that the disk starts early.
+const soleRun, firstRun, longRun = 1 << 20, 4 << 20, 16 << 20
 
 // writeBehind lets the disk write the complete runs of s before end, while more blocks arrive. The
 // caller holds appending.
 func (l *Log) writeBehind(s *file, end int64) {
-	run := int64(shortRun)
+	run := int64(soleRun)
 	if slices.ContainsFunc(l.active[:], func(f *file) bool { return f != nil && f != s && f.unsettled.Load() > 0 }) {
-		run = longRun
+		if run = longRun; s.unsettled.Load() < firstRun>>20 {
+			run = firstRun
+		}
 	}
 	if f, ok := s.f.(cachedFile); ok && end-end%run > s.writeback {
 		f.StartWriteback(s.writeback, end-end%run-s.writeback)

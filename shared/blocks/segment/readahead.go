@@ -111,8 +111,8 @@ func (a *readAhead) plan(from, to int64) (int64, int64) {
 	frontier := r.end
 	r.start, r.end = min(r.start, from), max(r.end, to)
 	r.consumed = min(r.consumed+to-from, r.end-r.start)
-	// The records of other objects may lie in between. Reading over them pays only if they are few.
-	if r.consumed >= sequentialFrom && 3*r.consumed >= 2*(r.end-r.start) && r.end > r.requested {
+	// Other objects, or blocks that another replica serves, may lie in between. Skipping a few is no faster.
+	if r.consumed >= sequentialFrom && 5*r.consumed >= 2*(r.end-r.start) && r.end > r.requested {
 		r.requested = r.end + min(max(r.consumed/8, minRun), maxRun)
 		from, to = min(from, frontier), r.requested
 	} else if from-frontier <= gapBytes {

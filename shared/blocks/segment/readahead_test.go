@@ -41,7 +41,7 @@ func (f *coldFile) ReadAt(b []byte, offset int64) (int, error) {
 func (f *coldFile) StartWriteback(_, length int64) { f.writebacks = append(f.writebacks, length) }
 
 func TestConcurrentWritersWriteLongRuns(t *testing.T) {
-	for lanes, run := range map[Lane]int64{1: 1 << 20, 2: 16 << 20} {
+	for lanes, runs := range map[Lane][]int64{1: slices.Repeat([]int64{1 << 20}, 32), 2: {4 << 20, 12 << 20, 16 << 20}} {
 		var last *coldFile
 		l := open(t, t.TempDir(), Options{OpenFile: func(path string, _ bool) (File, error) {
 			f, err := os.Create(path)
@@ -50,13 +50,13 @@ func TestConcurrentWritersWriteLongRuns(t *testing.T) {
 		}}, nil)
 		l.opts.SegmentBytes = 1 << 30
 		block := blocktest.BlockOf(blocktest.Random(1 << 20))
-		for i := range 16 * lanes {
+		for i := range 32 * lanes {
 			if _, err := l.AppendTo(i%lanes, block); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if !slices.Equal(last.writebacks, slices.Repeat([]int64{run}, int(16<<20/run))) {
-			t.Errorf("%d lanes: runs of %v bytes, want %d each", lanes, last.writebacks, run)
+		if !slices.Equal(last.writebacks, runs) {
+			t.Errorf("%d lanes: runs of %v bytes, want %v", lanes, last.writebacks, runs)
 		}
 	}
 }
