@@ -180,21 +180,28 @@ func killAndCheck(t *testing.T, dir, dirs string, n int, acked map[object.Hash]b
 	w.close()
 }
 
-// checkSegments walks every file: after a restart there is no torn record, and
-// none that lives was given back to the disk.
+// checkSegments checks that after a restart no indexed record is torn or punched out, and that the
+// files in use end with a whole record. Other files may keep a torn end as dead bytes.
 func checkSegments(t *testing.T, w *world) {
 	t.Helper()
+	usage, err := w.usage()
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, s := range w.log.Segments() {
+		var end int64
 		err := w.log.ScanFrom(s.ID, 0, func(e segment.Entry) error {
+			end = e.End()
 			if os.Getenv(crashShort) != "" && !w.liesAt(e.Hash, e.Location) {
 				return nil
 			}
-			return w.log.Read(e.Location, make([]byte, e.StoredBytes))
+			if err := w.log.Read(e.Location, make([]byte, e.StoredBytes)); err != nil {
+				t.Errorf("segment %d: %v", s.ID, err)
+			}
+			return nil
 		})
-		if fault.Is(err, fault.Corrupt) && !w.log.Draining(s.ID) { // what is only drained is not cut
+		if err != nil && (!fault.Is(err, fault.Corrupt) || s.Active || end < usage[s.ID].End) {
 			t.Errorf("segment %d: %v", s.ID, err)
-		} else if err != nil {
-			t.Fatal(err)
 		}
 	}
 }
