@@ -211,11 +211,7 @@ func traced(t *testing.T, c traces, write, read string, copies int) {
 		wrote := []string{"ask meta.row > kv.commit", "ask meta.row > journal.append", "ask meta.row > journal.sync", "ask meta.row > badger.apply"}
 		found := []string{"ask meta.row > badger.get"}
 		if size > 100 {
-			syncing := "ask blocks.put"
-			if copies == 1 { // a single server syncs once, when the upload commits
-				syncing = "ask blocks.ref"
-			}
-			wrote = append(wrote, "ask blocks.put > segment.append", syncing+" > segment.sync", syncing+" > badger.commit")
+			wrote = append(wrote, "ask blocks.put > segment.append", "ask blocks.ref > segment.sync", "ask blocks.ref > badger.commit")
 			// A process of the same user reads the file itself.
 			found = append(found, map[bool]string{true: "ask blocks.get > segment.open", false: "ask blocks.get > segment.read"}[copies > 1])
 		}
