@@ -17,10 +17,8 @@ import (
 // gate counts the requests under way, so that the store is closed after the
 // last of them: an endpoint that has stopped listening may still be answering.
 type gate struct {
-	node   blockapi.Node
-	peer   blockapi.Peer
-	stager blockapi.Stager
-	move   nodeapi.Transferer
+	node *store.Store
+	move nodeapi.Transferer
 	// foreground is told how long reads and writes take.
 	foreground *work.Foreground
 
@@ -41,7 +39,7 @@ var (
 )
 
 func newGate(s *store.Store, m nodeapi.Transferer, f *work.Foreground) *gate {
-	return &gate{node: s, peer: s, stager: s, move: m, foreground: f, idle: make(chan struct{})}
+	return &gate{node: s, move: m, foreground: f, idle: make(chan struct{})}
 }
 
 func (g *gate) enter() error {
@@ -105,7 +103,7 @@ func (g *gate) Stage(ctx context.Context, epoch uint64, owner blockapi.Owner, b 
 	}
 	defer g.leave()
 	defer g.observe("stage", len(b.Data), time.Now())
-	return g.stager.Stage(ctx, epoch, owner, b)
+	return g.node.Stage(ctx, epoch, owner, b)
 }
 
 func (g *gate) Commit(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
@@ -113,7 +111,7 @@ func (g *gate) Commit(ctx context.Context, epoch uint64, owner blockapi.Owner, h
 		return nil, err
 	}
 	defer g.leave()
-	return g.stager.Commit(ctx, epoch, owner, hashes)
+	return g.node.Commit(ctx, epoch, owner, hashes)
 }
 
 func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
@@ -127,17 +125,12 @@ func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
 	return b, err
 }
 
-// Open implements blockapi.Opener, if the node does.
 func (g *gate) Open(ctx context.Context, h object.Hash) (blockapi.Stored, error) {
-	o, ok := g.node.(blockapi.Opener)
-	if !ok {
-		return blockapi.Stored{}, fault.New(fault.NotImplemented, "its blocks are in no files")
-	}
 	if err := g.enter(); err != nil {
 		return blockapi.Stored{}, err
 	}
 	defer g.leave()
-	return o.Open(ctx, h)
+	return g.node.Open(ctx, h)
 }
 
 func (g *gate) Epoch() uint64 { return g.node.Epoch() }
@@ -187,7 +180,7 @@ func (g *gate) List(ctx context.Context, l blockapi.Listing) (blockapi.Page, err
 		return blockapi.Page{}, err
 	}
 	defer g.leave()
-	return g.peer.List(ctx, l)
+	return g.node.List(ctx, l)
 }
 
 func (g *gate) Digests(ctx context.Context, p layout.Partition, s blockapi.Span, known blockapi.Digest) (blockapi.Digests, error) {
@@ -195,7 +188,7 @@ func (g *gate) Digests(ctx context.Context, p layout.Partition, s blockapi.Span,
 		return blockapi.Digests{}, err
 	}
 	defer g.leave()
-	return g.peer.Digests(ctx, p, s, known)
+	return g.node.Digests(ctx, p, s, known)
 }
 
 func (g *gate) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest, error) {
@@ -203,7 +196,7 @@ func (g *gate) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest
 		return blockapi.Digest{}, err
 	}
 	defer g.leave()
-	return g.peer.Sum(ctx, of)
+	return g.node.Sum(ctx, of)
 }
 
 func (g *gate) Confirm(ctx context.Context, epoch uint64, from object.NodeID, entries []blockapi.Entry) ([]int, error) {
@@ -211,7 +204,7 @@ func (g *gate) Confirm(ctx context.Context, epoch uint64, from object.NodeID, en
 		return nil, err
 	}
 	defer g.leave()
-	return g.peer.Confirm(ctx, epoch, from, entries)
+	return g.node.Confirm(ctx, epoch, from, entries)
 }
 
 func (g *gate) Transfer(ctx context.Context, t nodeapi.Transfer) (nodeapi.Progress, error) {

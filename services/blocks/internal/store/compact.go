@@ -58,12 +58,8 @@ func (s *Store) Compact(ctx context.Context) error {
 		if next.seg.Active {
 			// Then it is one among others, unless a record in it is not settled.
 			err = s.log.Seal(next.seg.ID)
-			if tried[next.seg.ID] = err != nil; err != nil {
-				errs = append(errs, err)
-			}
-			continue
-		}
-		if next.give {
+			tried[next.seg.ID] = err != nil
+		} else if next.give {
 			err = s.give(ctx, next.seg.ID)
 		} else {
 			tried[next.seg.ID] = true
@@ -165,12 +161,10 @@ func (s *Store) give(ctx context.Context, id segment.ID) error {
 	var dead []segment.Location
 	var counted index.Usage
 	var lives int64
-	err := s.index.View(func(r kv.Reader) error {
-		usage, err := index.SegmentUsage(r, id)
-		if err != nil {
+	err := s.index.View(func(r kv.Reader) (err error) {
+		if counted, err = index.SegmentUsage(r, id); err != nil {
 			return err
 		}
-		counted = usage
 		return s.log.ScanFrom(id, 0, func(e segment.Entry) error {
 			known, found, err := index.FindBlock(r, e.Hash)
 			switch {

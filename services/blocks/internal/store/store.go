@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -496,14 +497,12 @@ func (s *Store) reference(ctx context.Context, epoch uint64, owner blockapi.Owne
 			return nil, err
 		}
 	}
-	for len(hashes) > 0 {
-		n := min(len(hashes), index.MaxChange)
-		part, err := s.refer(ctx, s.fenced(epoch), owner, hashes[:n])
+	for some := range slices.Chunk(hashes, index.MaxChange) {
+		part, err := s.refer(ctx, s.fenced(epoch), owner, some)
 		if err != nil {
 			return nil, err
 		}
 		missing = append(missing, part...)
-		hashes = hashes[n:]
 	}
 	return missing, nil
 }
@@ -514,10 +513,7 @@ func (s *Store) refer(ctx context.Context, commit commit, owner blockapi.Owner, 
 		missing, err = index.Refer(tx, s.touch(owner), hashes)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return missing, nil
+	return missing, err
 }
 
 // Release implements blockapi.Node.

@@ -24,11 +24,9 @@ type Cursor struct {
 	Passed, Total int64
 }
 
-// DecodeCursor is the inverse of Encode. Any other input means the beginning.
+// DecodeCursor is the inverse of Encode. A shorter input means the beginning.
 func DecodeCursor(b []byte) (c Cursor) {
-	if _, err := binary.Decode(b, binary.BigEndian, &c); err != nil {
-		return Cursor{}
-	}
+	_, _ = binary.Decode(b, binary.BigEndian, &c) // leaves c unchanged if it fails
 	return c
 }
 

@@ -250,12 +250,8 @@ func (c *Client) sendFetchNotice(ctx context.Context, node object.NodeID, head [
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AttemptTimeout)
 	defer cancel()
 	c.health.asked(node)
-	answer, err := c.caller.Call(ctx, target(opReference, 0, []object.NodeID{node}), rpc.Message{Head: head})
-	var w blockpb.ReferenceAnswer
-	if err == nil {
-		err = unmarshal(answer.Head, &w)
-	}
-	if err == nil && len(w.GetMissing()) > 0 {
+	missing, err := missingFromWire(c.caller.Call(ctx, target(opReference, 0, []object.NodeID{node}), rpc.Message{Head: head}))
+	if len(missing) > 0 {
 		err = fault.New(fault.NotImplemented, "node %s does not support fetch notices", node)
 	}
 	c.health.recordNoticeReply(node, err)

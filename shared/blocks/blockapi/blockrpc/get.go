@@ -29,7 +29,7 @@ const (
 // wins. A read that finds nothing looks again when the ring changed meanwhile:
 // the block may have moved.
 func (c *Client) Get(ctx context.Context, h object.Hash) ([]byte, error) {
-	for range maxRings - 1 {
+	for rings := 1; ; rings++ {
 		at, err := c.place(h)
 		if err != nil {
 			return nil, err
@@ -38,31 +38,19 @@ func (c *Client) Get(ctx context.Context, h object.Hash) ([]byte, error) {
 		if len(errs) == 0 {
 			return plain, nil
 		}
-		if !c.movesOn(ctx, at.epoch, errs) {
+		if rings == maxRings || !c.movesOn(ctx, at.epoch, errs) {
 			return nil, failednodes.Wrap(combine(h, errs), members(at.sets)...)
 		}
 	}
-	at, err := c.place(h)
-	if err != nil {
-		return nil, err
-	}
-	plain, errs := c.getAt(ctx, at, h)
-	if len(errs) > 0 {
-		return nil, failednodes.Wrap(combine(h, errs), members(at.sets)...)
-	}
-	return plain, nil
 }
 
 // getAt reads from the replicas of one ring.
 func (c *Client) getAt(ctx context.Context, at place, h object.Hash) ([]byte, []error) {
 	got, errs := c.fetch(ctx, at.epoch, members(at.sets), h)
-	if len(errs) > 0 {
-		return nil, errs
-	}
 	if got.own {
 		c.opts.Buffers.Put(got.block.Data)
 	}
-	return got.plain, nil
+	return got.plain, errs
 }
 
 // movesOn reports whether another ring than that of epoch is worth a look. One

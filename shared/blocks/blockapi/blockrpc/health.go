@@ -206,15 +206,7 @@ func (h *health) order(nodes []object.NodeID, witnesses ...object.NodeID) (hedge
 			scores[n] += (penalty / 2).Seconds()
 		}
 	}
-	slices.SortFunc(nodes, func(a, b object.NodeID) int {
-		switch {
-		case scores[a] < scores[b]:
-			return -1
-		case scores[a] > scores[b]:
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(nodes, func(a, b object.NodeID) int { return cmp.Compare(scores[a], scores[b]) })
 	r := h.nodes[nodes[0]]
 	if r == nil || r.mean == 0 {
 		return maxHedge / 4

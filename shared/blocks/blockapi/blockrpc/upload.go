@@ -135,7 +135,7 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 			answers <- answer{to, missing, err}
 		})
 	}
-	slow, timeout := time.After(u.client.opts.AttemptTimeout), time.After(u.timeout())
+	slow := time.After(u.client.opts.AttemptTimeout)
 	mustWait := func(b *stagedBlock) bool { return slow != nil || len(b.durable.acked) == 0 }
 	for open := len(requests); open > 0 && slices.ContainsFunc(blocks, mustWait); {
 		select {
@@ -149,8 +149,6 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 			blocks = slices.DeleteFunc(blocks, func(b *stagedBlock) bool { return b.durable.reached() })
 		case <-slow:
 			slow = nil
-		case <-timeout:
-			return blocks
 		case <-ctx.Done():
 			return blocks
 		}
@@ -158,14 +156,11 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 	return blocks
 }
 
-// timeout bounds a commit, whose sync may wait behind the staged blocks of all other uploads.
-func (u *upload) timeout() time.Duration { return 3 * u.client.opts.WriteTimeout }
-
 // commitAt commits blocks of one epoch on a node, and returns the blocks that the node has lost.
 // Release 1.0 has synced each block, and gives the same answer by treating this as a Reference.
 func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*stagedBlock) ([]object.Hash, error) {
 	c := u.client
-	ctx, cancel := context.WithTimeout(ctx, u.timeout())
+	ctx, cancel := context.WithTimeout(ctx, 3*c.opts.WriteTimeout) // the sync may wait behind all other uploads
 	defer cancel()
 	defer context.AfterFunc(c.open, func() { time.AfterFunc(silence, cancel) })() // Close waits only briefly
 	request := &blockpb.ReferenceRequest{Owner: ownerToWire(u.owner), Epoch: blocks[0].epoch, Commit: true}
@@ -176,13 +171,11 @@ func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*sta
 	if err != nil {
 		return nil, err
 	}
-	call := func() (rpc.Message, error) {
-		return c.caller.Call(ctx, c.bulk(opReference, node), rpc.Message{Head: head})
-	}
-	answer, err := call()
+	to, m := c.bulk(opReference, node), rpc.Message{Head: head}
+	answer, err := c.caller.Call(ctx, to, m)
 	retry := patience.NewBackoff(minRetry, maxRetry)
 	for (fault.Is(err, fault.Indeterminate) || fault.Is(err, fault.Overloaded)) && patience.SleepAbout(ctx, retry.Next()) == nil {
-		answer, err = call()
+		answer, err = c.caller.Call(ctx, to, m)
 	}
 	missing, err := missingFromWire(answer, err)
 	if err != nil || len(missing) > 0 {
