@@ -6,7 +6,9 @@ package birth
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -80,7 +82,15 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 	if s.LayoutVersion > 0 && c.FormerSecret == "" && slices.ContainsFunc(keys, func(k adminv2.KeyItem) bool { return k.ID == c.AccessKey }) {
 		return made, nil
 	}
-	out, err := call(ctx, c.API, adminclient.InitCluster(in))
+	var out adminv2.Initialized
+	// A new NATS cluster may change its leader during the call, which is safe to repeat.
+	_ = Poll(ctx, func() error { // err has the outcome
+		out, err = call(ctx, c.API, adminclient.InitCluster(in))
+		if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Status == http.StatusServiceUnavailable {
+			return err
+		}
+		return nil
+	})
 	made.Key, made.KeyDeleted = out.KeyMade, out.KeyDeleted
 	return made, err
 }
