@@ -17,7 +17,8 @@ import (
 )
 
 func autobackupCommand(c *command.CLI) *cobra.Command {
-	return &cobra.Command{
+	var optional bool
+	cmd := &cobra.Command{
 		Use: "autobackup", GroupID: "run", Short: "Run the daily backups of a cluster of separate processes", Args: cobra.NoArgs,
 		Long: `Back up daily, prune and verify, as hangar server does with HANGAR_BACKUP_TO. Run one
 such process beside a cluster of separate services. It reads HANGAR_BACKUP_TO,
@@ -35,6 +36,11 @@ HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
 			if err := config.Parse(&settings, environ); err != nil {
 				return command.UsageError(err)
 			}
+			if settings.Backup.To == "" && optional {
+				cmd.PrintErrln("No backups are made, because HANGAR_BACKUP_TO is not set.")
+				<-cmd.Context().Done()
+				return nil
+			}
 			if settings.Backup.To == "" {
 				return command.UsageError(errors.New("set HANGAR_BACKUP_TO to a directory or to s3://BUCKET/FOLDER"))
 			}
@@ -47,4 +53,6 @@ HANGAR_BACKUP_KEEP, HANGAR_BACKUP_KEY_FILE and HANGAR_MAINTENANCE_WINDOW.`,
 			return r.Run(cmd.Context())
 		},
 	}
+	cmd.Flags().BoolVar(&optional, "optional", false, "stay idle instead of failing if HANGAR_BACKUP_TO is not set")
+	return cmd
 }
