@@ -5,7 +5,6 @@ GO       ?= go
 BIN      := bin
 TOOLS    := $(CURDIR)/.tools/bin
 DATA     ?= ./data
-APPLY    ?= $(HANGAR_APPLY_FILE)
 HOST_OS  := $(shell uname -s)
 MODULES  := . client tests bench
 VERSION  ?= $(shell deploy/packages/describe.sh)
@@ -45,27 +44,21 @@ clean: ## remove build output; with DATA_TOO=yes also the containers' data and s
 	rm -rf $(BIN)
 
 ##@ Run a cluster of containers
-# The deployment of containers: deploy/compose. Processes run as the user who
-# says make up, or as nobody in particular where that is root.
 COMPOSE_DIR := deploy/compose
 IMAGES      := $(BIN)/images
-OWNER       := $(shell id -u | sed 's/^0$$/65532/')
 DOCKER_ARCH  = $(shell docker version --format '{{.Server.Arch}}')
-CLUSTER      = BIN=$(BIN) $(COMPOSE_DIR)/cluster.sh
+# With Go installed, the binaries are compiled here, and no image registry is needed.
+PREBUILT    ?= $(if $(shell command -v $(GO)),yes,no)
+CLUSTER      = BIN=$(BIN) PREBUILT=$(PREBUILT) $(COMPOSE_DIR)/cluster.sh
 
-# What make up was told, now and before: docker compose in that folder reads it too.
-SETTINGS     = OWNER=$(OWNER) SCALE='$(SCALE)' ZONES='$(ZONES)' OBSERVE='$(OBSERVE)' $(COMPOSE_DIR)/settings.sh
+compose-prepare:
+	@$(COMPOSE_DIR)/settings.sh
+	@$(if $(filter yes,$(PREBUILT)),$(MAKE) --no-print-directory compose-images)
 
-up: ## start a cluster of containers (deploy/compose) and print how to use it; SCALE=4 gateways, ZONES=5 zones, OBSERVE=yes watches it, APPLY=hangar.yaml creates its buckets and keys
-	@$(SETTINGS)
-	@$(MAKE) --no-print-directory compose-images
-	@$(if $(APPLY),$(BIN)/hangar apply --check "$(APPLY)" >/dev/null)
+up: compose-prepare ## start or update the Compose cluster, one zone at a time; SCALE=4 gateways, META=4 or BLOCKS=5 storage nodes, OBSERVE=yes adds monitoring, APPLY=hangar.yaml creates buckets and keys
 	@$(CLUSTER) start
-	@$(if $(APPLY),$(BIN)/hangar --data $(COMPOSE_DIR)/secrets apply "$(APPLY)" $(if $(filter yes true,$(PRUNE) $(HANGAR_APPLY_PRUNE)),--prune))
 
-restore-control: ## after NATS lost its data, or an upgrade to accounts: rebuild the control state of the containers from the newest copy
-	@$(SETTINGS)
-	@$(MAKE) --no-print-directory compose-images
+restore-control: compose-prepare ## after NATS lost its data, or an upgrade to accounts: rebuild the control state of the containers from the newest copy
 	@$(CLUSTER) restore-control
 
 down: ## stop the cluster of containers; its data stays
@@ -74,11 +67,9 @@ down: ## stop the cluster of containers; its data stays
 compose-images: build
 	$(SAY) "Binaries for the images"
 	@mkdir -p $(IMAGES)/data
-	@GOOS=linux GOARCH=$(DOCKER_ARCH) $(GO) build -ldflags '$(LDFLAGS)' -o $(IMAGES)/ \
+	@GOOS=linux GOARCH=$(DOCKER_ARCH) $(GO) build -ldflags '$(LDFLAGS)' -o $(IMAGES)/bin/ \
 		./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
 		./services/blocks/cmd/blocks ./services/admin/cmd/admin
-	@cp $(COMPOSE_DIR)/Dockerfile $(IMAGES)/
-	@$(COMPOSE_DIR)/balancer.sh $(IMAGES)/haproxy
 
 ##@ Test
 # The runner (tests/runner) shows progress and ends with one summary. It takes suites as
@@ -196,8 +187,9 @@ compose-test: runner compose-images clients ## the cluster of containers with a 
 	@docker load -q -i $(BIN)/test-images/hangar-minio-image-test-$(DOCKER_ARCH).tar
 	@docker load -q -i $(BIN)/test-images/hangar-image-test-$(DOCKER_ARCH).tar
 	@GO=$(GO) tests/clients/mc/install.sh all
+	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM=$(lastword $(RELEASES)) tests/released.sh
 	$(SAY) "Containers"
-	@HANGAR_IMAGES_TAG=test $(TEST) tests:./compose $(FRESH) -tags=compose -timeout=30m '-run=TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers'
+	@HANGAR_IMAGES_TAG=test $(TEST) tests:./compose $(FRESH) -tags=compose -timeout=60m '-run=TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers'
 
 # Built without the libc of this machine: they become images FROM scratch.
 JAEGER := $(TOOLS)/jaeger

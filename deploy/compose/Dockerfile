@@ -1,38 +1,25 @@
-# Every image is one static binary on nothing: no shell, no package, no user
-# database. The context is a folder with the binaries, see `make up`.
-ARG BALANCER=scratch
+# One image for all services of the cluster. The context is the root of the repository.
+ARG GO_IMAGE=golang:1.26
+ARG BASE_IMAGE=scratch
 
-FROM scratch AS base
+FROM ${GO_IMAGE} AS build
+ARG GOPROXY
+WORKDIR /src
+COPY go.mod go.sum ./
+COPY client client
+RUN go mod edit -replace hangar.example/hangar.git/client=./client && go mod download
+COPY internal internal
+COPY shared shared
+COPY services services
+RUN mkdir -p /out/data && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /out/bin/ \
+    ./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
+    ./services/blocks/cmd/blocks ./services/admin/cmd/admin
+
+# cluster.sh also builds this stage alone, from binaries that were compiled on the host.
+FROM ${BASE_IMAGE}
 ARG UID=65532
-COPY --chown=${UID}:${UID} data/ /data/
+COPY --from=build --chown=${UID}:${UID} /out/data/ /data/
+COPY --from=build /out/bin/ /
+WORKDIR /
 USER ${UID}:${UID}
-
-FROM base AS gateway
-COPY gateway /gateway
-ENTRYPOINT ["/gateway"]
-
-FROM base AS meta
-COPY meta /meta
-ENTRYPOINT ["/meta"]
-
-FROM base AS blocks
-COPY blocks /blocks
-ENTRYPOINT ["/blocks"]
-
-FROM base AS admin
-COPY admin /admin
-ENTRYPOINT ["/admin"]
-
-# The NATS server is in the binary that embeds everything.
-FROM base AS nats
-COPY hangar /hangar
 ENTRYPOINT ["/hangar"]
-
-# HAProxy with the libraries it needs, which balancer.sh gathers; or a public
-# image, and then that folder is empty.
-FROM ${BALANCER} AS balancer
-ARG UID=65532
-COPY haproxy/ /
-COPY gateway /gateway
-USER ${UID}:${UID}
-ENTRYPOINT ["haproxy"]

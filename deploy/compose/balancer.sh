@@ -1,39 +1,36 @@
 #!/usr/bin/env bash
-# Gathers HAProxy and the libraries it needs in the folder $1, from this
-# machine or, where it is not installed, from Debian's package. With
-# HANGAR_BALANCER_IMAGE the public image of that name is used instead.
+# balancer.sh DIR assembles a root file system with HAProxy, for hosts without an image registry.
+# It takes the installed HAProxy, or else downloads the distribution's package with apt.
 set -euo pipefail
 out=$1
-mkdir -p "$out"
-if [ -n "${HANGAR_BALANCER_IMAGE:-}" ] || [ -x "$out/usr/sbin/haproxy" ]; then exit 0; fi
-
+PATH=$PATH:/usr/sbin
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-if haproxy=$(command -v haproxy); then
-	mkdir -p "$work/usr/sbin" && cp "$haproxy" "$work/usr/sbin/haproxy"
-elif command -v apt-get >/dev/null && command -v dpkg-deb >/dev/null; then
-	echo "Fetching Debian's HAProxy"
-	(cd "$work" && apt-get download -q haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1 >/dev/null 2>&1)
-	for deb in "$work"/*.deb; do dpkg-deb -x "$deb" "$work"; done
-else
-	echo "HAProxy is not installed: install it, or set HANGAR_BALANCER_IMAGE=haproxy:lts to use the public image" >&2
+
+fail() {
+	echo "$1. Install HAProxy, or name an image in HANGAR_BALANCER_IMAGE." >&2
 	exit 1
+}
+
+if ! haproxy=$(command -v haproxy); then
+	command -v apt-get >/dev/null || fail 'HAProxy is not installed'
+	echo "Downloading the HAProxy package"
+	# The dependencies differ between releases, so apt names the missing ones.
+	(cd "$work" && apt-get install --simulate --no-install-recommends haproxy |
+		awk 'BEGIN {print "haproxy"} $1 == "Inst" {print $2}' | sort -u | xargs apt-get download -qq) ||
+		fail 'The download failed; apt-get update may help'
+	for deb in "$work"/*.deb; do dpkg-deb -x "$deb" "$work"; done
+	haproxy=$work/usr/sbin/haproxy
 fi
 
-libs=$(LD_LIBRARY_PATH=$(find "$work" -name '*.so*' -printf '%h\n' | sort -u | paste -sd:) ldd "$work/usr/sbin/haproxy")
-if grep -q 'not found' <<<"$libs"; then
-	echo "HAProxy needs libraries that are not here:" >&2
-	grep 'not found' <<<"$libs" >&2
-	exit 1
-fi
-mkdir -p "$out/usr/sbin"
-# The loader has one path of its own; libraries go where it looks first.
-grep -oE '(=> )?/[^ ]+' <<<"$libs" | sed 's/^=> //' | while read -r lib; do
+tools=("$(type -P bash)" "$(type -P sleep)") # for haproxy.sh
+libs=$(LD_LIBRARY_PATH=$(find "$work" -name '*.so*' -printf '%h\n' | sort -u | paste -sd:) ldd "$haproxy" "${tools[@]}")
+if grep 'not found' <<<"$libs" >&2; then fail 'HAProxy needs these libraries'; fi
+sed -nE 's|^[^/]*(/.*) \(0x.*|\1|p' <<<"$libs" | sort -u | while read -r lib; do
 	case $lib in
-	*/ld-linux*) to=$lib ;;
-	*) to=/usr/lib/$(basename "$lib") ;;
+	*/ld-* | /lib64/* | /usr/lib64/*) install -D "$lib" "$out$lib" ;;
+	*) install -D "$lib" "$out/usr/lib/${lib##*/}" ;;
 	esac
-	mkdir -p "$out$(dirname "$to")"
-	cp -L "$lib" "$out$to"
 done
-cp "$work/usr/sbin/haproxy" "$out/usr/sbin/haproxy"
+install -D -t "$out/bin" "${tools[@]}"
+install -D "$haproxy" "$out/usr/sbin/haproxy"

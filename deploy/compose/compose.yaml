@@ -1,8 +1,9 @@
 # A whole cluster on one machine: three NATS servers, three zones with a
 # metadata and a block node each, gateways behind a balancer, two admins.
-# `make up` makes the secrets, builds the images and starts it: see
-# docs/operations/compose.md.
-# What every container has in common: no rights, no writes but to its volume.
+# Start it with `docker compose up -d`, and configure it in .env and
+# compose.override.yaml: see docs/operations/compose.md.
+
+# Containers have no capabilities, and write only to their volume.
 x-hardened: &hardened
   read_only: true
   cap_drop: [ALL]
@@ -13,25 +14,36 @@ x-hardened: &hardened
   stop_grace_period: 60s
   logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
+x-hangar: &hangar
+  <<: *hardened
+  image: "hangar-cluster:${HANGAR_TAG:-latest}" # the service "secrets" builds it
+  pull_policy: never
+
+# These run as root, because the secrets belong partly to the operator and partly to HANGAR_UID.
+x-operator: &operator
+  <<: *hangar
+  user: "0:0"
+  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+  restart: "no"
+  volumes: ["${HANGAR_SECRETS:-./secrets}:/secrets"]
+
 x-environment: &environment
   HANGAR_NATS_CA: /etc/hangar/ca.crt
   HANGAR_NATS_PASSWORD_FILE: /etc/hangar/nats.password
-  HANGAR_LOG_LEVEL: "${HANGAR_LOG_LEVEL:-INFO}"
-  HANGAR_LOG_FORMAT: json
-  OTEL_EXPORTER_OTLP_ENDPOINT: "${OTEL_EXPORTER_OTLP_ENDPOINT:-}"
+  HANGAR_LOG_FORMAT: "${HANGAR_LOG_FORMAT:-json}"
 
 x-nats: &nats
-  <<: *hardened
-  image: "hangar-nats:${HANGAR_TAG:-latest}"
-  build: &nats-build {context: "${HANGAR_IMAGES:-../../bin/images}", target: nats, args: {UID: "${HANGAR_UID:-65532}"}}
+  <<: *hangar
+  extends: {file: settings.yaml, service: nats}
+  depends_on: &secrets {secrets: {condition: service_completed_successfully}}
   command: [nats, --data, /data, --listen, "0.0.0.0:4222"]
-  healthcheck: {test: [CMD, /hangar, health, "http://127.0.0.1:3905/health"], interval: 3s, timeout: 6s, retries: 20}
+  healthcheck: {test: [CMD, /hangar, health, "http://127.0.0.1:3905/health"], interval: 5s, timeout: 6s, retries: 20}
 
 x-nats-environment: &nats-environment
   HANGAR_NATS_USERS: /etc/hangar/users.conf
   HANGAR_NATS_CERT: /etc/hangar/tls.crt
   HANGAR_NATS_KEY: /etc/hangar/tls.key
-  HANGAR_LOG_FORMAT: json
+  HANGAR_LOG_FORMAT: "${HANGAR_LOG_FORMAT:-json}"
   HANGAR_NATS_CLUSTER_LISTEN: 0.0.0.0:6222
   HANGAR_NATS_CLUSTER_CA: /etc/hangar/ca.crt
   HANGAR_NATS_CLUSTER_SECRET_FILE: /etc/hangar/cluster.secret
@@ -41,9 +53,9 @@ x-nats-environment: &nats-environment
 x-health: &health {interval: 15s, timeout: 6s, retries: 3, start_period: 60s}
 
 x-meta: &meta
-  <<: *hardened
-  image: "hangar-meta:${HANGAR_TAG:-latest}"
-  build: {context: "${HANGAR_IMAGES:-../../bin/images}", target: meta, args: {UID: "${HANGAR_UID:-65532}"}}
+  <<: *hangar
+  extends: {file: settings.yaml, service: meta}
+  entrypoint: [/meta]
   healthcheck: {<<: *health, test: [CMD, /meta, health]}
   depends_on: &brokers
     nats-1: {condition: service_healthy}
@@ -57,9 +69,9 @@ x-meta-environment: &meta-environment
   HANGAR_NATS_INBOX: _INBOX_meta
 
 x-blocks: &blocks
-  <<: *hardened
-  image: "hangar-blocks:${HANGAR_TAG:-latest}"
-  build: {context: "${HANGAR_IMAGES:-../../bin/images}", target: blocks, args: {UID: "${HANGAR_UID:-65532}"}}
+  <<: *hangar
+  extends: {file: settings.yaml, service: blocks}
+  entrypoint: [/blocks]
   healthcheck: {<<: *health, test: [CMD, /blocks, health]}
   depends_on: *brokers
 
@@ -70,10 +82,12 @@ x-blocks-environment: &blocks-environment
   HANGAR_NATS_INBOX: _INBOX_blocks
 
 x-admin: &admin
-  <<: *hardened
-  image: "hangar-admin:${HANGAR_TAG:-latest}"
-  build: {context: "${HANGAR_IMAGES:-../../bin/images}", target: admin, args: {UID: "${HANGAR_UID:-65532}"}}
+  <<: *hangar
+  extends: {file: settings.yaml, service: admin}
+  entrypoint: [/admin]
   networks: [inside, outside]
+  extra_hosts: &host ["host.docker.internal:host-gateway"]
+  labels: {hangar.files: "${HANGAR_ADMIN_FILES:-}"} # see cluster.sh
   healthcheck: {<<: *health, test: [CMD, /admin, health]}
   depends_on: *brokers
 
@@ -87,12 +101,9 @@ x-admin-environment: &admin-environment
   HANGAR_ADMIN_TOKEN_FILE: /etc/hangar/admin.token
   HANGAR_ADMIN_TLS_CERT: /etc/hangar/tls.crt
   HANGAR_ADMIN_TLS_KEY: /etc/hangar/tls.key
-  HANGAR_CONSOLE_S3_URL: "https://${HANGAR_S3_HOST:-127.0.0.1}:${HANGAR_S3_PORT:-3900}" # for share links
-  HANGAR_ALERT_URL: # names without a value are passed on from .env
-  HANGAR_ALERT_DELAY:
-  HANGAR_HEARTBEAT_URL:
+  HANGAR_CONSOLE_S3_URL: "${HANGAR_CONSOLE_S3_URL:-https://127.0.0.1:3900}" # for share links
   HANGAR_CONTROL_REPLICAS: "3"
-  HANGAR_REPLICATION_FACTOR: "3"
+  HANGAR_REPLICATION_FACTOR: "${HANGAR_REPLICATION_FACTOR:-3}"
   HANGAR_DATA_DIR: /data
 
 # Those that watch have users of their own.
@@ -106,6 +117,42 @@ x-watcher: &watcher
   logging: *logging
 
 services:
+  # Creates the missing certificates and passwords, and exits.
+  secrets:
+    <<: *operator
+    build:
+      context: ../..
+      dockerfile: deploy/compose/Dockerfile
+      args:
+        GO_IMAGE: "${HANGAR_GO_IMAGE:-golang:1.26}"
+        BASE_IMAGE: "${HANGAR_BASE_IMAGE:-scratch}"
+        UID: "${HANGAR_UID:-65532}"
+        GOPROXY:
+    entrypoint: [/hangar, init, secrets, --data, /secrets, --owner, "${HANGAR_UID:-65532}",
+      --host, "${HANGAR_HOSTS:-localhost}", --region, "${HANGAR_REGION:-hangar}",
+      --s3, "https://127.0.0.1:${HANGAR_S3_PORT:-3900}", --k2v, "https://127.0.0.1:${HANGAR_K2V_PORT:-3904}",
+      --admin, "https://127.0.0.1:${HANGAR_ADMIN_PORT:-3903}"]
+
+  # Creates the first layout and access key, and exits when S3 responds.
+  layout:
+    <<: *operator
+    command: [init, cluster, --data, /secrets, --endpoint, "https://admin-1:3903", --s3, "https://balancer:3900", --quiet]
+    depends_on: [meta-1, meta-2, meta-3, blocks-1, blocks-2, blocks-3, admin-1, gateway, balancer]
+
+  # Renews the certificates before they expire.
+  renew:
+    <<: *operator
+    restart: unless-stopped
+    command: [init, renew, --data, /secrets, --watch]
+    depends_on: *secrets
+
+  # The command line: docker compose run --rm hangar status
+  hangar:
+    <<: *operator
+    profiles: [cli]
+    entrypoint: [/hangar, --data, /secrets, --endpoint, "https://admin-1:3903"]
+    networks: [inside, outside]
+
   nats-1:
     <<: *nats
     hostname: nats-1
@@ -158,39 +205,38 @@ services:
     <<: *admin
     hostname: admin-1
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
-    volumes: ["admin-1:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro"]
+    volumes: ["admin-1:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", &shared "${HANGAR_SECRETS:-./secrets}/shared:/secrets/shared:ro"]
     ports: ["127.0.0.1:${HANGAR_ADMIN_PORT:-3903}:3903"]
   admin-2:
     <<: *admin
     hostname: admin-2
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
-    volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro"]
+    volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", *shared]
     ports: ["127.0.0.1:${HANGAR_ADMIN2_PORT:-3913}:3903"]
 
-  # cluster.sh starts this if .env has HANGAR_BACKUP_TO: see docs/operations/scheduled-backups.md.
+  # Idle without HANGAR_BACKUP_TO: see docs/operations/scheduled-backups.md. Its dependency makes
+  # `docker compose up -d` wait until the cluster serves.
   backup:
-    <<: *hardened
-    profiles: [backup]
-    image: "hangar-nats:${HANGAR_TAG:-latest}"
-    command: [autobackup, --endpoint, "https://admin-1:3903", --ca, /etc/hangar/ca.crt]
+    <<: *hangar
+    extends: {file: settings.yaml, service: backup}
+    command: [autobackup, --optional, --endpoint, "https://admin-1:3903", --ca, /etc/hangar/ca.crt]
+    depends_on: {layout: {condition: service_completed_successfully}}
     networks: [inside, outside]
+    extra_hosts: *host
+    labels: {hangar.files: "${HANGAR_BACKUP_FILES:-}"}
     environment:
       HANGAR_ADMIN_TOKEN_FILE: /etc/hangar/admin.token
-      HANGAR_BACKUP_TO:
-      HANGAR_BACKUP_KEEP:
-      HANGAR_BACKUP_KEY_FILE:
-      HANGAR_MAINTENANCE_WINDOW:
       # Not AWS_*, which in the operator's shell usually name this cluster.
       AWS_ENDPOINT_URL: "${BACKUP_ENDPOINT_URL:-}"
       AWS_REGION: "${BACKUP_REGION:-}"
       AWS_ACCESS_KEY_ID: "${BACKUP_ACCESS_KEY_ID:-}"
       AWS_SECRET_ACCESS_KEY: "${BACKUP_SECRET_ACCESS_KEY:-}"
-    volumes: ["${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", "${BACKUP_MOUNT:-/dev/null}:${BACKUP_MOUNT:-/unused}"]
+    volumes: ["${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", *shared, "${BACKUP_MOUNT:-/dev/null}:${BACKUP_MOUNT:-/unused}"]
 
   gateway:
-    <<: *hardened
-    image: "hangar-gateway:${HANGAR_TAG:-latest}"
-    build: {context: "${HANGAR_IMAGES:-../../bin/images}", target: gateway, args: {UID: "${HANGAR_UID:-65532}"}}
+    <<: *hangar
+    extends: {file: settings.yaml, service: gateway}
+    entrypoint: [/gateway]
     environment:
       <<: *environment
       HANGAR_NATS_USER: gateway
@@ -198,34 +244,39 @@ services:
       HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"
       HANGAR_TLS_CERT: /etc/hangar/tls.crt
       HANGAR_TLS_KEY: /etc/hangar/tls.key
-      HANGAR_S3_DRAIN: 4s
+      HANGAR_TRUSTED_PROXIES: "${HANGAR_PROXY_NETWORK:-10.239.39}.2,${HANGAR_TRUSTED_PROXIES:-}"
+      HANGAR_PROXY_TLS_HEADER: "${HANGAR_PROXY_TLS_HEADER:-X-Forwarded-TLS-Version}"
+      HANGAR_S3_DRAIN: "${HANGAR_S3_DRAIN:-4s}"
       HANGAR_SPOOL_DIR: /data
       HANGAR_COMPOSE_SERVICE: gateway # replicas cannot have a hostname each; needs nsswitch.conf
-    volumes: ["${HANGAR_SECRETS:-./secrets}/gateway:/etc/hangar:ro", /data, "./nsswitch.conf:/etc/nsswitch.conf:ro"]
+    volumes: ["${HANGAR_SECRETS:-./secrets}/gateway:/etc/hangar:ro", *shared, /data, "./nsswitch.conf:/etc/nsswitch.conf:ro"]
+    networks: {inside: {}, outside: {}, proxy: {aliases: [proxied-gateway]}}
+    extra_hosts: *host
+    labels: {hangar.files: "${HANGAR_GATEWAY_FILES:-}"}
     healthcheck: {<<: *health, test: [CMD, /gateway, health]}
     depends_on: *brokers
     scale: "${HANGAR_GATEWAYS:-2}"
 
   balancer:
     <<: *hardened
-    image: "hangar-balancer:${HANGAR_TAG:-latest}"
-    build: {context: "${HANGAR_IMAGES:-../../bin/images}", target: balancer, args: {UID: "${HANGAR_UID:-65532}", BALANCER: "${HANGAR_BALANCER_IMAGE:-scratch}"}}
-    command: [-W, -db, -f, /etc/haproxy/haproxy.cfg] # a master that reads all anew on SIGUSR2
-    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-}"} # see cluster.sh
-    stop_signal: SIGUSR1 # finish what is under way; as process 1 HAProxy does not even hear SIGTERM
-    networks: [inside, outside]
-    volumes: ["./haproxy.cfg:/etc/haproxy/haproxy.cfg:ro", "${HANGAR_SECRETS:-./secrets}/balancer:/etc/hangar:ro"]
-    healthcheck: {<<: *health, test: [CMD, /gateway, health, "http://127.0.0.1:3905/health"]}
+    image: "${HANGAR_BALANCER_IMAGE:-haproxy:3.2}"
+    entrypoint: [bash, /etc/haproxy/haproxy.sh, run]
+    depends_on: *secrets
+    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-}"}
+    stop_signal: SIGUSR1 # lets running requests finish
+    networks: {inside: {}, outside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.2"}}
+    volumes: ["./haproxy.cfg:/etc/haproxy/haproxy.cfg:ro", "./haproxy.sh:/etc/haproxy/haproxy.sh:ro", "${HANGAR_SECRETS:-./secrets}/balancer:/etc/hangar:ro"]
+    healthcheck: {<<: *health, test: [CMD, bash, /etc/haproxy/haproxy.sh, health]}
     ports:
       - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}:3900"
       - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}:3904"
+      - "${HANGAR_WEB_BIND:-127.0.0.1}:${HANGAR_WEB_PORT:-3902}:3902"
       - "${HANGAR_JOIN_BIND:-127.0.0.1}:${HANGAR_JOIN_PORT:-3901}:3901"
 
   # `make restore-control` runs it once, with the others stopped.
   restore:
-    <<: *hardened
+    <<: *hangar
     profiles: [restore]
-    image: "hangar-nats:${HANGAR_TAG:-latest}"
     restart: "no"
     command: [control, restore, --nats, "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222",
       /copies/admin-1/control.export, /copies/admin-2/control.export,
@@ -252,13 +303,13 @@ services:
   # deploy/observability. `make observe-test` tries them.
   otel-collector:
     <<: *watcher
-    image: otel/opentelemetry-collector-contrib:0.128.0
+    image: otel/opentelemetry-collector-contrib:0.165.0
     command: ["--config=/etc/otel/config.yaml"]
     networks: [inside]
     volumes: ["../observability/otel-collector.yaml:/etc/otel/config.yaml:ro"]
   jaeger:
     <<: *watcher
-    image: jaegertracing/jaeger:2.13.0
+    image: jaegertracing/jaeger:2.12.0
     command: ["--config=/etc/jaeger/config.yaml"]
     environment: {OTEL_TRACES_SAMPLER: always_off} # of itself
     ports: ["127.0.0.1:${HANGAR_JAEGER_PORT:-16686}:16686"]
@@ -266,6 +317,7 @@ services:
   prometheus:
     <<: *watcher
     image: prom/prometheus:v3.16.0
+    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --enable-feature=exemplar-storage]
     ports: ["127.0.0.1:${HANGAR_PROMETHEUS_PORT:-9090}:9090"]
     volumes: ["../observability:/etc/prometheus:ro", "prometheus:/prometheus"]
   grafana:
@@ -279,6 +331,11 @@ networks:
   # Nobody outside reaches it, and nothing in it reaches out.
   inside: {internal: true}
   outside: {}
+  # Gives the balancer a fixed address, the only one whose X-Forwarded-For the gateways trust.
+  proxy:
+    internal: true
+    ipam:
+      config: [{subnet: "${HANGAR_PROXY_NETWORK:-10.239.39}.0/24", ip_range: "${HANGAR_PROXY_NETWORK:-10.239.39}.128/25"}]
 
 volumes:
   nats-1: {}

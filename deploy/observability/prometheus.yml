@@ -7,6 +7,7 @@ scrape_configs:
     relabel_configs: [{target_label: service, replacement: gateway}]
   - job_name: hangar
     honor_labels: true # hangar_cluster_node_up has its own label "service", which HangarNodeDown selects
+    file_sd_configs: [{files: [added-node*.yml], refresh_interval: 15s}] # written by make up
     static_configs:
       - targets: ["admin-1:3905", "admin-2:3905"]
         labels: {service: admin}

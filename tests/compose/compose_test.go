@@ -10,7 +10,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -38,6 +37,7 @@ const root = "../.."
 // deployment is a running cluster of containers.
 type deployment struct {
 	t       *testing.T
+	dir     string // a copy of the checkout, so that tests leave the developer's .env alone
 	secrets string
 	environ []string
 	access  struct{ S3Endpoint, AccessKey, SecretKey, AdminEndpoint, AdminToken string }
@@ -59,43 +59,13 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// start brings a cluster up beside one that may run already; it is removed with
-// all it made when the test ends. environ adds to its environment.
+// start runs make up in a new checkout. environ adds to its environment.
 func start(t *testing.T, environ ...string) *deployment {
 	t.Helper()
-	if out, err := exec.Command("docker", "info").CombinedOutput(); err != nil {
-		t.Skipf("Docker is not here: %s", bytes.TrimSpace(out))
-	}
-	d := &deployment{t: t, secrets: filepath.Join(t.TempDir(), "secrets")}
-	s3Port, k2vPort, adminPort := freePort(t), freePort(t), freePort(t)
-	d.environ = append(os.Environ(), "COMPOSE_PROJECT_NAME=hangar-test", "HANGAR_TAG=test", "HANGAR_SECRETS="+d.secrets,
-		"HANGAR_UID=65532", "HANGAR_LOG_LEVEL=DEBUG", "HANGAR_S3_PORT="+s3Port, "HANGAR_K2V_PORT="+k2vPort, "HANGAR_ADMIN_PORT="+adminPort,
-		"HANGAR_ADMIN2_PORT="+freePort(t), "HANGAR_JOIN_PORT="+freePort(t))
-	d.environ = append(d.environ, environ...)
-	owner := "65532"
-	if os.Getuid() != 0 {
-		owner = fmt.Sprint(os.Getuid())
-		d.environ = append(d.environ, "HANGAR_UID="+owner)
-	}
-	d.run(root+"/bin/hangar", "init", "secrets", "--data", d.secrets, "--owner", owner,
-		"--s3", "https://127.0.0.1:"+s3Port, "--k2v", "https://127.0.0.1:"+k2vPort, "--admin", "https://127.0.0.1:"+adminPort)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(d.tryCompose("ps"))
-		}
-		t.Log(d.tryCompose("--profile", "observability", "down", "--volumes", "--remove-orphans", "--timeout", "5"))
-		// Not --rmi all: that takes public images along which somebody may want.
-		for _, name := range []string{"nats", "meta", "blocks", "admin", "gateway", "balancer"} {
-			_, _ = d.command("docker", "rmi", "hangar-"+name+":test") // if it was built
-		}
-	})
-	d.compose("build", "-q", "nats-1", "meta-1", "blocks-1", "admin-1", "gateway", "balancer")
-	d.compose("up", "-d")
-	d.run(root+"/bin/hangar", "init", "cluster", "--data", d.secrets)
-	b, err := os.ReadFile(filepath.Join(d.secrets, "credentials.json"))
-	must(t, err)
-	must(t, json.Unmarshal(b, &d.access))
-	d.client()
+	d := newDeployment(t, environ...)
+	d.checkOut()
+	d.makeUp()
+	d.connect()
 	return d
 }
 
@@ -149,10 +119,6 @@ func (d *deployment) run(name string, args ...string) string {
 	return out
 }
 
-func composeArgs(args []string) (name string, all []string) {
-	return composeCommand(append([]string{"--project-directory", root + "/deploy/compose", "-f", root + "/deploy/compose/compose.yaml"}, args...))
-}
-
 // composeCommand is how Docker Compose is called here.
 func composeCommand(args []string) (name string, all []string) {
 	if exec.Command("docker", "compose", "version").Run() == nil {
@@ -163,12 +129,12 @@ func composeCommand(args []string) (name string, all []string) {
 
 func (d *deployment) compose(args ...string) string {
 	d.t.Helper()
-	name, all := composeArgs(args)
+	name, all := d.composeArgs(args)
 	return d.run(name, all...)
 }
 
 func (d *deployment) tryCompose(args ...string) string {
-	name, all := composeArgs(args)
+	name, all := d.composeArgs(args)
 	out, err := d.command(name, all...)
 	if err != nil {
 		return err.Error()
@@ -191,7 +157,7 @@ func (d *deployment) aws(args ...string) string {
 }
 
 func TestDeployment(t *testing.T) {
-	d := start(t)
+	d := start(t, "HANGAR_LOG_LEVEL=DEBUG")
 	file := filepath.Join(t.TempDir(), "file")
 	content := make([]byte, 9<<20)
 	_, _ = rand.Read(content) // never fails
@@ -222,19 +188,14 @@ func TestDeployment(t *testing.T) {
 	})
 }
 
-// loseNATS empties the NATS servers and does what make restore-control does.
+// loseNATS empties the NATS servers and runs make restore-control.
 func (d *deployment) loseNATS() {
 	d.t.Helper()
 	d.compose("stop", "gateway")
 	d.compose("stop", "meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2", "blocks-3", "admin-1", "admin-2")
 	d.compose("rm", "--stop", "--force", "nats-1", "nats-2", "nats-3")
 	d.run("docker", "volume", "rm", "hangar-test_nats-1", "hangar-test_nats-2", "hangar-test_nats-3")
-	d.compose("up", "-d", "nats-1", "nats-2", "nats-3")
-	if out := d.compose("run", "--rm", "restore"); !strings.Contains(out, "is restored from /copies/") {
-		d.t.Errorf("restore says %s", out)
-	}
-	d.compose("up", "-d", "--no-recreate")
-	d.run(root+"/bin/hangar", "init", "cluster", "--data", d.secrets)
+	d.run("make", d.makeArgs("restore-control")...)
 }
 
 // roundTrip writes an object and reads it back.
@@ -281,7 +242,7 @@ func (d *deployment) allServe(t *testing.T, n int) {
 
 // address of a container on the network inside.
 func (d *deployment) address(id string) string {
-	return strings.TrimSpace(d.run("docker", "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", id))
+	return strings.TrimSpace(d.run("docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "hangar-test_inside").IPAddress}}`, id))
 }
 
 // served reports whether a gateway has answered S3 requests.

@@ -178,7 +178,7 @@ func TestJoinTheDeployment(t *testing.T) {
 	attic := newBox(d, "hangar-test_outside", "attic", nil, line...)
 	there := harness.SDKWithKey(attic.endpoint(), d.access.AccessKey, d.access.SecretKey)
 	d.run(program, hangar("layout", "apply", "--yes", "--wait")...)
-	d.says("data that others have too", 1, program, hangar("machine", "list")...)
+	d.says("replicated data", 1, program, hangar("machine", "list")...)
 	before.check(t, there)
 	d.says("=healthy", 1, "docker", "inspect", "-f", "={{.State.Health.Status}}", attic.name)
 

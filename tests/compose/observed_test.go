@@ -58,6 +58,7 @@ type observed struct {
 	*deployment
 	jaeger, prometheus string // their URLs
 	began              time.Time
+	blockNodes         int
 }
 
 // watch starts the watchers with the configuration that is shipped.
@@ -77,7 +78,7 @@ func watch(t *testing.T) *observed {
 		t.Log(d.tryCompose(append([]string{"--profile", "observability", "rm", "--stop", "--force"}, services...)...))
 	})
 	d.compose(append([]string{"--profile", "observability", "up", "-d"}, services...)...)
-	return &observed{d, "http://127.0.0.1:" + jaeger, "http://127.0.0.1:" + prometheus, time.Now()}
+	return &observed{d, "http://127.0.0.1:" + jaeger, "http://127.0.0.1:" + prometheus, time.Now(), 3}
 }
 
 // image makes the image that compose.yaml asks for, unless it is here already.
@@ -141,6 +142,21 @@ func TestObserved(t *testing.T) {
 	})
 	t.Run("every panel shows something", func(t *testing.T) {
 		d.await(t, 5*time.Minute, func() string { return strings.Join(d.emptyPanels(t), "\n") })
+	})
+	t.Run("added nodes are scraped until they are removed", func(t *testing.T) {
+		must(t, os.WriteFile(d.file("compose.override.yaml"), []byte("services: {grafana: {scale: 0, image: 'hangar-cluster:test'}}"), 0o600))
+		for _, d.blockNodes = range []int{4, 3} {
+			d.makeUp("OBSERVE=yes", fmt.Sprint("BLOCKS=", d.blockNodes))
+			d.await(t, 2*time.Minute, d.scraped)
+		}
+	})
+	t.Run("OBSERVE=no removes the stack", func(t *testing.T) {
+		d.makeUp("OBSERVE=no")
+		for _, w := range watchers {
+			if ids := d.containers(w.service); len(ids) > 0 {
+				t.Errorf("%s still has containers: %v", w.service, ids)
+			}
+		}
 	})
 }
 
@@ -219,7 +235,7 @@ func (d *observed) scraped() string {
 		}
 		up[target.Labels["service"]]++
 	}
-	if want := map[string]int{"gateway": 2, "admin": 2, "meta": 3, "blocks": 3, "nats": 3}; fmt.Sprint(up) != fmt.Sprint(want) {
+	if want := map[string]int{"gateway": 2, "admin": 2, "meta": 3, "blocks": d.blockNodes, "nats": 3}; fmt.Sprint(up) != fmt.Sprint(want) {
 		return fmt.Sprintf("%v are up, want %v", up, want)
 	}
 	return ""
