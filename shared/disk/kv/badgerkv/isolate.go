@@ -2,6 +2,7 @@ package badgerkv
 
 import (
 	"errors"
+	"os"
 	"reflect"
 	"runtime"
 	"strings"
@@ -40,9 +41,9 @@ func private(v reflect.Value, path ...string) reflect.Value {
 	return reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
 }
 
-// logOf returns the write-ahead log of a memtable.
-func logOf(memtable reflect.Value) *z.MmapFile {
-	return (*z.MmapFile)(private(memtable, "wal", "MmapFile").UnsafePointer())
+// fileOf returns the mapped file of a log or table.
+func fileOf(v reflect.Value, path ...string) *z.MmapFile {
+	return (*z.MmapFile)(private(v, append(path, "MmapFile")...).UnsafePointer())
 }
 
 // Debugf writes a commit to the disk after Badger has logged it, and before readers can see it.
@@ -67,7 +68,7 @@ func (i *isolator) persist() error {
 // log through the real mapping.
 func (i *isolator) writeLog(db *badger.DB) (err error) {
 	memtable := private(reflect.ValueOf(db), "mt")
-	log, end := logOf(memtable), private(memtable, "wal", "writeAt").Uint()
+	log, end := fileOf(memtable, "wal"), private(memtable, "wal", "writeAt").Uint()
 	if log == i.log && end > i.written {
 		if _, err = log.Fd.WriteAt(log.Data[i.written:end], int64(i.written)); err == nil && !i.store.opt.NoSync {
 			err = osfile.SyncData(log.Fd)
@@ -89,23 +90,36 @@ func (i *isolator) Errorf(format string, args ...any) {
 	}
 }
 
-// close closes Badger and the logs that it has not flushed, so that a failed disk can be unmounted.
+// close closes Badger and the files that it leaves open on errors, so that a failed disk can be unmounted.
 // After a failure, the current memtable is not flushed. A nil isolator just closes Badger.
-func (i *isolator) close(db *badger.DB) error {
+func (i *isolator) close(db *badger.DB) (err error) {
 	if i == nil {
 		return db.Close()
 	}
-	var logs []*z.MmapFile
-	if memtable := private(reflect.ValueOf(db), "mt"); i.store.failed.Load() != nil && !memtable.IsNil() {
-		logs = append(logs, logOf(memtable))
+	v := reflect.ValueOf(db)
+	mapped, unmapped := []*z.MmapFile{fileOf(v, "vlog", "discardStats")}, []*z.MmapFile{i.log}
+	if memtable := private(v, "mt"); i.store.failed.Load() != nil && !memtable.IsNil() {
+		mapped = append(mapped, fileOf(memtable, "wal"))
 		memtable.SetZero()
 	}
-	err := badgerfile.Guarded(db.Close)
-	for _, memtable := range private(reflect.ValueOf(db), "imm").Seq2() {
-		logs = append(logs, logOf(memtable))
+	for _, unused := range private(v, "vlog", "filesMap").Seq2() { // overlaid, it is certain to be unmapped
+		err, unmapped = errors.Join(err, overlay(fileOf(unused).Data)), append(unmapped, fileOf(unused))
 	}
-	for _, log := range logs {
-		err = errors.Join(err, z.Munmap(log.Data), log.Fd.Close())
+	if fault := badgerfile.Guarded(func() error { err = errors.Join(err, db.Close()); return nil }); fault != nil {
+		return fault // compactions may still be reading the tables
+	}
+	for _, memtable := range private(v, "imm").Seq2() {
+		mapped = append(mapped, fileOf(memtable, "wal"))
+	}
+	for _, level := range private(v, "lc", "levels").Seq2() {
+		for _, table := range private(level, "tables").Seq2() {
+			mapped = append(mapped, fileOf(table))
+		}
+	}
+	for n, f := range append(mapped, unmapped...) {
+		if !errors.Is(f.Fd.Close(), os.ErrClosed) && n < len(mapped) {
+			err = errors.Join(err, z.Munmap(f.Data))
+		}
 	}
 	return err
 }

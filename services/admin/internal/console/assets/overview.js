@@ -111,7 +111,7 @@ export default async function overview(place) {
     const named = (p) => `${p.service} on ${p.name}${h.places.filter((q) => q.name === p.name && q.service === p.service).length > 1 ? ' (' + (p.service === 'gateway' ? p.id.split(':').at(-1) : p.id.slice(0, 6)) + ')' : ''}`;
     const zones = [...new Set(h.places.map((p) => p.zone))].filter(Boolean);
     const chosen = pick.value;
-    redraw(pick, el('option', { value: '' }, 'Cluster administration'), zones.length > 0 && el('optgroup', { label: 'Zones' }, zones.map((z) => el('option', { value: 'zone ' + z }, z))),
+    redraw(pick, el('option', { value: '' }, 'The whole cluster'), zones.length > 0 && el('optgroup', { label: 'Zones' }, zones.map((z) => el('option', { value: 'zone ' + z }, z))),
       el('optgroup', { label: 'Nodes' }, h.places.map((p) => el('option', { value: 'place ' + p.id }, named(p)))));
     pick.value = chosen;
   };
