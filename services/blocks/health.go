@@ -104,7 +104,8 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 		return all, nil // the index cannot be read: requests say so
 	}
 	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
-		all.PendingBlocks, all.Unfilled = s.store.Wanted()+r.mover.Witnessed.Load(), r.mover.Unfilled()
+		all.PendingBlocks = s.store.Wanted() + r.mover.Witnessed.Load()
+		all.Unfilled, all.FillPercent = r.mover.Unfilled()
 		all.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
 	}
 	disks := make(map[string]*nodeapi.Disk)

@@ -156,8 +156,9 @@ type Disk struct {
 	FileSystem string `json:"fileSystem,omitempty"`
 	// PendingBlocks counts the blocks that the node has yet to fetch, or to hand over as a witness.
 	PendingBlocks int64 `json:"pendingBlocks,omitempty"`
-	// Unfilled counts the partitions that the node has yet to copy.
-	Unfilled int `json:"unfilled,omitempty"`
+	// Unfilled counts the partitions that the node has yet to copy, and FillPercent is its progress.
+	Unfilled    int `json:"unfilled,omitempty"`
+	FillPercent int `json:"fillPercent,omitempty"`
 	// Uncompared is set while the node may lack further blocks: it has started or missed writes, and
 	// has not compared itself with all other replicas since.
 	Uncompared bool `json:"uncompared,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -26,10 +27,14 @@ const confirmBlocks = 16
 // has it collected here. Either way a later pass is done. The error says that
 // something is left. A witness gives up its blocks in the same way, to the keepers.
 func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
+	silent := map[object.NodeID]bool{} // members that failed to confirm: not asked again in this pass
 	if ring.Bits >= blockapi.LeastSetBits {
 		witnessed := func(p layout.Partition) bool { return ring.StandsBy(p, m.Self) }
 		defer func() {
-			if left, err := m.sumOf(ctx, ring, witnessed); err == nil {
+			// A keeper that answers has queued the live blocks that it lacks. The rest is garbage.
+			if len(silent) == 0 {
+				m.Witnessed.Store(0)
+			} else if left, err := m.sumOf(ctx, ring, witnessed); err == nil {
 				m.Witnessed.Store(left.Blocks)
 			}
 		}()
@@ -40,7 +45,6 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 	}
 	var errs []error
 	adopted := false
-	silent := map[object.NodeID]bool{} // members that failed to confirm: not asked again in this pass
 	for i := range ring.Partitions() {
 		p := layout.Partition(i)
 		members, member := others(ring, p, m.Self)
@@ -86,15 +90,20 @@ func (m *Mover) sumOf(ctx context.Context, ring *layout.Ring, selected func(layo
 	return m.Store.Sum(ctx, some)
 }
 
-// Unfilled counts the partitions that the node has yet to copy, also as a former witness.
-func (m *Mover) Unfilled() (n int) {
+// Unfilled counts the partitions that the node has yet to copy, also as a former witness, and
+// returns the percentage of bytes that it has copied.
+func (m *Mover) Unfilled() (n, percent int) {
 	ring := m.Ring()
 	for p := layout.Partition(0); ring != nil && int(p) < len(ring.Assign); p++ {
 		if held, member := m.Store.Held(p); member && !ring.StandsBy(p, m.Self) && (!held.Complete || ring.WitnessOf(p) == m.Self && m.doubts(p)) {
 			n++
 		}
 	}
-	return n
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var progress nodeapi.Progress
+	m.sum(&progress, 0)
+	return n, int(min(99, 100*progress.Bytes/max(progress.BytesTotal, 1)))
 }
 
 func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []object.NodeID, span blockapi.Span, silent map[object.NodeID]bool) error {

@@ -42,7 +42,7 @@ type Mover struct {
 	Deps
 	// Given counts references given up.
 	Given atomic.Int64
-	// Witnessed counts the blocks that the last pass could not hand over to their keepers.
+	// Witnessed counts the blocks that the last pass could not hand over because a keeper was down.
 	Witnessed atomic.Int64
 	wake      chan struct{}
 	work      *work.Worker

@@ -70,7 +70,7 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 	switch {
 	case v.MayFail:
 		v.Summary = "Any one disk may fail."
-	case failed != "" || unsafe != "":
+	case failed != "" || unsafe != "" && !l.Joint():
 		v.Summary = "No disk may fail now: " + cmp.Or(failed, unsafe) + "."
 	case l.Joint():
 		v.Summary = "No disk may fail until the data has been copied."
@@ -98,7 +98,7 @@ func describeDisk(r catalog.Role, n ops.Node, partitions int, changing bool) adm
 	case changing && partitions == 0:
 		d.State = "draining"
 	case changing && n.Unfilled > 0:
-		d.State, d.Detail = "filling", fmt.Sprintf("%d %%", 100*max(partitions-n.Unfilled, 0)/partitions)
+		d.State, d.Detail = "filling", fmt.Sprintf("%d %%", n.FillPercent)
 	case n.PendingBlocks > 0:
 		d.State, d.Detail = "syncing", fmt.Sprintf("blocks to fetch or hand over: %d", n.PendingBlocks)
 	case n.Uncompared || n.Unfilled > 0:
@@ -136,6 +136,12 @@ func (h *Health) checkOfflineDisks(l *catalog.Layout, nodes map[object.NodeID]op
 		} else if !n.Up && slices.ContainsFunc(l.Roles, func(o catalog.Role) bool { return o.Zone == r.Zone && nodes[o.Node].Up }) {
 			offline[r.Node] = true
 			h.add("disk-offline", "", "%s is offline", r.Disk)
+		}
+	}
+	for i := 0; l.Change != nil && i < len(l.Change.RolesBefore); i++ {
+		if r := l.Change.RolesBefore[i]; r.Disk != "" && !offline[r.Node] && !nodes[r.Node].Up && slices.Contains(l.Change.Skip, r.Node) {
+			offline[r.Node] = true
+			h.add("disk-offline", r.Disk, "the data of the lost disk %s is being rebuilt", r.Disk).NextStep = "Wait for the copy to finish."
 		}
 	}
 	return offline

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -72,6 +73,22 @@ func TestADiskThatItsServerHasStoppedIsOneProblem(t *testing.T) {
 	h.add("disk-offline", "", "admin on box: /mnt/1: the disk does not respond")
 	h.checkStorage(l, nodes, nil)
 	if len(h.Problems) != 1 || h.Disks.MayFail || h.Disks.Disks[1].State != "offline" {
+		t.Errorf("got %+v and %+v", h.Problems, h.Disks)
+	}
+}
+
+func TestAReplacedDiskIsRebuiltAndNotExpectedBack(t *testing.T) {
+	l, nodes := healthyDisks(3)
+	lost, fresh := object.NodeID{'b'}, object.NodeID{'n'}
+	next, err := l.Replace(lost, fresh, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	next.Change.Skip, nodes[fresh], nodes[lost] = []object.NodeID{lost}, nodes[lost], ops.Node{}
+	*nodes[fresh].Disk = nodeapi.Disk{Unfilled: 1, FillPercent: 40}
+	var h Health
+	h.checkStorage(&next, nodes, nil)
+	if len(h.Problems) != 1 || !strings.Contains(h.Problems[0].Message, "rebuilt") || h.Disks.Redundant || h.Disks.Disks[0].Detail != "40 %" {
 		t.Errorf("got %+v and %+v", h.Problems, h.Disks)
 	}
 }
