@@ -10,7 +10,6 @@ hangar:
     podAnnotations: {team: storage}
   nats: &small
     <<: *pod
-    resources: {requests: {cpu: 10m, memory: 64Mi}}
     storage: {size: 5Gi}
   meta: &traced
     <<: *small
