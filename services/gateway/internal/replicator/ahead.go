@@ -208,7 +208,7 @@ func (j *job) hasOriginal(ctx context.Context, atTarget *remote.Head, from prove
 	copied.Modified = from.modified
 	same := func(o objects.Info) bool {
 		switch {
-		case markIn(atTarget).matches(&o, atTarget.ETag) && o.Size == atTarget.Size && o.ETag == atTarget.ETag:
+		case markIn(atTarget).made().UnixMilli() == o.Modified.UnixMilli() && j.mode == replication.Replicas && o.Size == atTarget.Size && o.ETag == atTarget.ETag:
 			return true // a copy from before versioning was enabled has the target's own id and time
 		case from.id == "":
 			return o.Size == atTarget.Size && o.ETag == atTarget.ETag
