@@ -190,8 +190,9 @@ func Register(nc *nats.Conn, self Node, status func() Status) (stop func() error
 	// Statistics belong to an endpoint; this one only answers that it is there.
 	err = s.AddEndpoint("status", micro.HandlerFunc(func(r micro.Request) { _ = r.Respond(info) }),
 		micro.WithEndpointSubject(rpc.NodeSubject(self.Service, "status", self.ID)))
-	if err == nil {
-		err = rpc.Confirm(nc, flushTimeout)
+	// After an outage of NATS, the client subscribes when it has reconnected.
+	if err == nil && rpc.Confirm(nc, flushTimeout) != nil && nc.IsClosed() {
+		err = nats.ErrConnectionClosed
 	}
 	if err != nil {
 		_ = s.Stop()
