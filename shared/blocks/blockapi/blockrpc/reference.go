@@ -122,7 +122,7 @@ func (c *Client) referenceGroup(ctx context.Context, owner blockapi.Owner, g *pl
 			return r.err()
 		case patience.SleepAbout(ctx, retry.Next()) != nil:
 			if err != nil && len(r.all.failed) == 0 {
-				return fault.Wrap(fault.Unavailable, err, "reference blocks")
+				return r.all.withFailedNodes(fault.Wrap(fault.Unavailable, err, "reference blocks"))
 			}
 			return r.err()
 		}

@@ -13,12 +13,15 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metaclient"
 	"hangar.example/hangar.git/shared/wire/outage"
+	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // zonedClient puts each node of a cluster in its own zone, and returns a client in the first node's
 // zone.
-func zonedClient(c *cluster) *metaclient.Client {
-	return metaclient.New(c.net, c.rings, register.NewClock(register.NewNode(), time.Now), metaclient.Options{
+func zonedClient(c *cluster) *metaclient.Client { return zonedClientOn(c, c.net) }
+
+func zonedClientOn(c *cluster, caller rpc.Caller) *metaclient.Client {
+	return metaclient.New(caller, c.rings, register.NewClock(register.NewNode(), time.Now), metaclient.Options{
 		Timing: testTiming(), Near: func(n object.NodeID) bool { return n == c.nodes[0] },
 		Zones: metaclient.Zones{Home: "home 0", Zone: func(n object.NodeID) string { return fmt.Sprint("home ", slices.Index(c.nodes, n)) }},
 	})
@@ -236,6 +239,38 @@ func TestPartAtHand(t *testing.T) {
 			k := fmt.Sprintf("k%02d", i)
 			if row, err := client.Get(ctx, key(k)); seen[k] != (err == nil && row.Value != nil) || !seen[k] && outage.Of(err) == nil {
 				t.Errorf("%s is listed: %v; read: %+v, %v", k, seen[k], row, err)
+			}
+		}
+	})
+}
+
+// withoutNATS delivers only requests for the local node alone, like a process whose NATS server is
+// in an unreachable zone.
+type withoutNATS struct {
+	rpc.Caller
+	local object.NodeID
+}
+
+func (c withoutNATS) Gather(ctx context.Context, to rpc.Target, m rpc.Message, each func(rpc.Answer) bool) error {
+	if slices.Equal(to.Nodes, []object.NodeID{c.local}) {
+		return c.Caller.Gather(ctx, to, m, each)
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestStaleReadsDoNotNeedNATS(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, 2, 2)
+		if _, err := c.client.Put(t.Context(), key("k"), val("stored")); err != nil {
+			t.Fatal(err)
+		}
+		client := zonedClientOn(c, withoutNATS{c.net, c.nodes[0]})
+		ctx, _ := metaapi.WithStale(t.Context())
+		row, err := client.Get(ctx, key("k"))
+		for _, got := range []metaapi.Got{{Row: row, Err: err}, client.GetMany(ctx, []metaapi.RowKey{key("k"), key("l")})[0]} {
+			if got.Err != nil || string(got.Row.Value.Head) != "stored" {
+				t.Errorf("%+v", got)
 			}
 		}
 	})
