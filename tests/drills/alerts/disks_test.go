@@ -34,10 +34,8 @@ func randomBody() []byte {
 	return body
 }
 
-func TestLostData(t *testing.T) {
-	t.Parallel()
-	in, body := newInbox(t), randomBody()
-	s := harness.Start(t, in.env...)
+// uploadAndCorrupt stores an object, corrupts its block and lets a scrub find that.
+func uploadAndCorrupt(t *testing.T, s *harness.Server, body []byte) {
 	must(t, upload(t, s, body))
 	s.Stop()
 	segments, err := glob.In(s.Dir, "blocks", "segments", "*.seg")
@@ -49,6 +47,13 @@ func TestLostData(t *testing.T) {
 	}
 	s.Restart()
 	hangar(t, s.Admin, 0, "repair", "scrub", "start", "--wait")
+}
+
+func TestLostData(t *testing.T) {
+	t.Parallel()
+	in, body := newInbox(t), randomBody()
+	s := harness.Start(t, in.env...)
+	uploadAndCorrupt(t, s, body)
 	drill{problem: "lost-data", exit: 1, status: http.StatusOK, repair: func() { must(t, upload(t, s, body)) }}.run(in, s.Admin)
 }
 
