@@ -30,7 +30,8 @@ import (
 var ruleDrills = map[string]func(*testing.T, *prometheus){
 	"ProcessDown NodeDown PartitionsWithoutQuorum NotHealthy ErrorRatio Slow": hangMetadataNodes,
 
-	"NoGateway BarrierTimeouts":    hangGateway,
+	"NoGateway":                    hangGateway,
+	"BarrierTimeouts":              revokeKeyWithoutQuorum,
 	"ProcessFailing NATSFlapping":  restartNATS,
 	"BackupFailed":                 unmountBackupDisk,
 	"DirectoryFailing DiskFailing": unplugDataDisk,
@@ -97,12 +98,21 @@ func hangMetadataNodes(t *testing.T, p *prometheus) {
 	c.Signal("meta-3", syscall.SIGCONT)
 }
 
-func hangGateway(t *testing.T, p *prometheus) {
+func hangGateway(_ *testing.T, p *prometheus) {
 	c := p.cluster()
 	c.Signal("gateway-1", syscall.SIGSTOP)
-	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateKey", map[string]string{"name": "late"}, nil))
 	p.fires()
 	c.Signal("gateway-1", syscall.SIGCONT)
+}
+
+func revokeKeyWithoutQuorum(t *testing.T, p *prometheus) {
+	c := p.cluster()
+	c.Signal("meta-2", syscall.SIGSTOP)
+	c.Signal("meta-3", syscall.SIGSTOP)
+	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/DeleteKey?id="+harness.AccessKey, nil, nil))
+	p.fires()
+	c.Signal("meta-2", syscall.SIGCONT)
+	c.Signal("meta-3", syscall.SIGCONT)
 }
 
 func restartNATS(t *testing.T, p *prometheus) {
