@@ -41,9 +41,9 @@ func cutOff(t *testing.T, c *cluster, client *metaclient.Client) {
 	}
 }
 
-// TestCutOff checks that the first operation without a quorum soon fails with the outage as its
+// TestNetworkPartition checks that the first operation without a quorum soon fails with the outage as its
 // cause, that later operations fail at once, and that reads resume when the quorum returns.
-func TestCutOff(t *testing.T) {
+func TestNetworkPartition(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3)
 		client := zonedClient(c)
@@ -99,9 +99,9 @@ func TestCutOff(t *testing.T) {
 	})
 }
 
-// TestAtHand checks that a read that may be stale falls back to the reachable nodes only while
+// TestStaleReadOnlyWithoutQuorum checks that a read that may be stale falls back to the reachable nodes only while
 // there is no quorum, is reported as stale, and writes nothing.
-func TestAtHand(t *testing.T) {
+func TestStaleReadOnlyWithoutQuorum(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3)
 		client := zonedClient(c)
@@ -168,9 +168,9 @@ func head(r metaapi.Row) string {
 	return string(r.Value.Head)
 }
 
-// TestWithdrawnAtHand checks that a stale read is refused if a reachable node knows of a permission
+// TestStaleReadRespectsRevocation checks that a stale read is refused if a reachable node knows of a permission
 // change that is newer than the request's authorization.
-func TestWithdrawnAtHand(t *testing.T) {
+func TestStaleReadRespectsRevocation(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, 3, 3)
 		client := zonedClient(c)
@@ -200,9 +200,9 @@ func (staleAdmission) Current(_ context.Context, atLeast uint64) (uint64, error)
 	return 7, nil
 }
 
-// TestPartAtHand checks that a stale listing never appears complete if some partitions have no
+// TestPartialStaleListingIsNotComplete checks that a stale listing never appears complete if some partitions have no
 // reachable replica.
-func TestPartAtHand(t *testing.T) {
+func TestPartialStaleListingIsNotComplete(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, 3, 6)
 		client := zonedClient(c)
