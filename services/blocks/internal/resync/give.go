@@ -94,15 +94,17 @@ func (m *Mover) sumOf(ctx context.Context, ring *layout.Ring, selected func(layo
 // returns the percentage of bytes that it has copied.
 func (m *Mover) Unfilled() (n, percent int) {
 	ring := m.Ring()
+	var left []layout.Partition
 	for p := layout.Partition(0); ring != nil && int(p) < len(ring.Assign); p++ {
 		if held, member := m.Store.Held(p); member && !ring.StandsBy(p, m.Self) && (!held.Complete || ring.WitnessOf(p) == m.Self && m.doubts(p)) {
-			n++
+			left = append(left, p)
 		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var progress nodeapi.Progress
-	m.sum(&progress, 0)
+	n = len(left)
+	m.sum(&progress, len(slices.DeleteFunc(left, func(p layout.Partition) bool { return m.filled[p] != nil })))
 	return n, int(min(99, 100*progress.Bytes/max(progress.BytesTotal, 1)))
 }
 
