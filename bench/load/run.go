@@ -82,8 +82,13 @@ func (r Result) ItemsPerSecond() float64 { return float64(r.Items) / r.Elapsed.S
 // CPUPerOp is what an operation cost the server.
 func (r Result) CPUPerOp() time.Duration { return r.CPU / time.Duration(max(1, r.Ops)) }
 
-// CPUPerMiB is what moving a MiB cost the server.
-func (r Result) CPUPerMiB() time.Duration { return time.Duration(float64(r.CPU) / r.mib()) }
+// CPUPerMiB is the server's CPU time per MiB of payload, or 0 if there was no payload.
+func (r Result) CPUPerMiB() time.Duration {
+	if r.Bytes == 0 {
+		return 0
+	}
+	return time.Duration(float64(r.CPU) / r.mib())
+}
 
 func (r Result) mib() float64 { return float64(r.Bytes) / (1 << 20) }
 
