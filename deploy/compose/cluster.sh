@@ -100,14 +100,16 @@ await() {
 # await_healthy CONTAINER... fails with the log of a container that keeps exiting or stays unhealthy.
 # A single exit is normal: a process gives up if NATS takes long to start.
 await_healthy() {
-	local id deadline restarts
+	local id deadline restarts log
 	for id; do
 		deadline=$((SECONDS + ${WAIT:-300})) restarts=$(inspect "$id" .RestartCount)
 		while ((SECONDS < deadline && $(inspect "$id" .RestartCount) < restarts + 2)); do
 			if healthy "$id"; then continue 2; fi
 			sleep 1
 		done
-		docker logs --tail 5 "$id" >&2
+		log=$(docker logs --tail 5 "$id" 2>&1)
+		echo "$log" >&2
+		[[ $log != *'permission denied'* ]] || echo "The containers run as user $(setting HANGAR_UID 65532), who needs access to this file." >&2
 		echo "$(inspect "$id" 'slice .Name 1') is not healthy, so no further container is replaced. Fix the cause, and run make up again." >&2
 		return 1
 	done
