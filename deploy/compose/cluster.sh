@@ -323,13 +323,14 @@ start() {
 	fi
 	say "Waiting for the cluster"
 	local greeting prune='' probe=''
-	[ "${PREBUILT:-}" = yes ] || probe='--s3 https://balancer:3900'
+	[ "${PREBUILT:-}" = yes ] || probe='--quiet --s3 https://balancer:3900'
 	if ! greeting=$(hangar init cluster --meta "$(wanted meta)" --blocks "$(wanted blocks)" $probe </dev/null); then
 		"${compose[@]}" logs --no-color --tail 3 gateway balancer >&2
 		exit 1
 	fi
 	resize
 	start_others
+	: "${greeting:=The cluster is ready. Its endpoints and first key are in ${secrets#"$caller"/}/credentials.json.}"
 	sed '/^Some nodes have no role/,$d' <<<"$greeting" # that advice is from before the resize
 	[[ ! ${PRUNE:-$(setting HANGAR_APPLY_PRUNE)} =~ ^(yes|true)$ ]] || prune=--prune
 	apply $prune

@@ -262,7 +262,7 @@ services:
     image: "${HANGAR_BALANCER_IMAGE:-haproxy:3.2}"
     entrypoint: [bash, /etc/haproxy/haproxy.sh, run]
     depends_on: *secrets
-    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-}"}
+    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-1987467650}"} # cat haproxy.cfg haproxy.sh | cksum
     stop_signal: SIGUSR1 # lets running requests finish
     networks: {inside: {}, outside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.2"}}
     volumes: ["./haproxy.cfg:/etc/haproxy/haproxy.cfg:ro", "./haproxy.sh:/etc/haproxy/haproxy.sh:ro", "${HANGAR_SECRETS:-./secrets}/balancer:/etc/hangar:ro"]

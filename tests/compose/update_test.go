@@ -140,6 +140,17 @@ func (d *deployment) renewCertificates() {
 	})
 }
 
+// With another default, the first make up after docker compose up would replace the balancer.
+func TestDeploymentBalancerChecksumIsCurrent(t *testing.T) {
+	d := &deployment{t: t, dir: root}
+	sum := strings.Fields(d.run("sh", "-c", `cat "$0" "$1" | cksum`, d.file("haproxy.cfg"), d.file("haproxy.sh")))[0]
+	file, err := os.ReadFile(d.file("compose.yaml"))
+	must(t, err)
+	if want := "${HANGAR_BALANCER_FILES:-" + sum + "}"; !bytes.Contains(file, []byte(want)) {
+		t.Errorf("the balancer's label in compose.yaml must be %s", want)
+	}
+}
+
 func TestDeploymentScaling(t *testing.T) {
 	d := start(t)
 	check := d.seed()
