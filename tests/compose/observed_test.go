@@ -331,7 +331,7 @@ func (d *observed) traced(operation string, wrong func([]span) string) string {
 // and of a block, in processes of their own, each down to its disk.
 func isWholePut(all []span) string {
 	return whole(all, "meta.row > kv.commit", "meta.row > journal.append", "meta.row > journal.sync", "meta.row > badger.apply",
-		"blocks.put > segment.append", "blocks.put > segment.sync", "blocks.put > badger.commit", "meta.row * 3", "blocks.put * 3")
+		"blocks.put > segment.append", "blocks.ref > segment.sync", "blocks.ref > badger.commit", "meta.row * 3", "blocks.put * 3")
 }
 
 func isWholeGet(all []span) string {
