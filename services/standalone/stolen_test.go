@@ -221,8 +221,8 @@ func byOwnRequests(t *testing.T, g *guarded, thief *rpc.Conn, user string) {
 	if subject == "" {
 		return // a gateway may send to nothing that it may listen to
 	}
-	// Servers refuse a request whose answer would be an acknowledgement.
-	replies := slices.DeleteFunc(slices.Clone(forbidden), func(s string) bool { return strings.HasPrefix(s, "$JS.ACK.") })
+	// NATS itself refuses a request whose reply subject belongs to JetStream.
+	replies := slices.DeleteFunc(slices.Clone(forbidden), func(s string) bool { return strings.HasPrefix(s, "$JS.") })
 	if user != "admin" { // which gives such orders
 		replies = append(replies, orders...)
 	}

@@ -29,7 +29,8 @@ var absentMembers = map[string]string{
 	`EventHold`:                         "there are no event holds",
 	`\.MissingMeta$`:                    "all metadata fits into headers",
 	`\.BucketLocation|^PutObject\.Size`: "S3 has it for directory buckets only",
-	`^(Get|List)(Bucket[A-Z]|PublicAccessBlock|Object(Acl|LockConf))`: "a stored document, which has its own read-back test",
+	`^(Get|List)(Bucket[A-Z]|PublicAccessBlock|Object(Acl|LockConf))`:                                       "a stored document, which has its own read-back test",
+	`^((Abort|Create)MultipartUpload|ListMultipartUploads.Uploads|ListParts|UploadPart(Copy)?)\.VersionId$`: "the version id is reported when the upload completes",
 }
 
 // responseMembers records the members that the SDK has found in responses.

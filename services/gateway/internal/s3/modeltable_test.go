@@ -169,5 +169,6 @@ var model = []modelRow{
 	{class: served, ops: replicates, members: "Rule/ExistingObjectReplication/Status Rule/SourceSelectionCriteria/{ReplicaModifications,SseKmsEncryptedObjects}/Status", note: "Unlike in S3, these are enabled unless the rule disables them"},
 	{class: ignored, ops: replicates, members: "Role Rule/Destination/Account", note: "Reads back. The target's own access key is used"},
 	{class: ignored, ops: replicates, members: "Rule/Destination/Metrics/{Status,EventThreshold/Minutes} Rule/Destination/ReplicationTime/{Status,Time/Minutes}", note: "Reads back. Replication metrics are always exported, and no threshold events are sent"},
-	{class: refused, ops: replicates, members: "Rule/Destination/{AccessControlTranslation,EncryptionConfiguration} Rule/Destination/ReplicationTime/Status=Enabled", note: "The target decides on ownership and encryption, and no replication time is guaranteed"},
+	{class: refused, ops: replicates, members: "Rule/Destination/{AccessControlTranslation,EncryptionConfiguration/ReplicaKmsKeyID} Rule/Destination/ReplicationTime/Status=Enabled", note: "The target decides on ownership and encryption, and no replication time is guaranteed"},
+	{class: refused, ops: replicates, members: "Rule/Filter/{Not,And/Not} Rule/Destination/EncryptionConfiguration/UseSourceMultiRegionKey", code: "MalformedXML", note: "Filters cannot exclude objects, and there are no multi-region keys"},
 }
