@@ -124,7 +124,9 @@ func (s *Set) Update(ctx context.Context, c adminv2.DiskUpdate) (state adminv2.D
 	if state.Done, err = s.reconcile(ctx); err != nil {
 		state.Waiting = err.Error()
 	}
-	state.Warnings = s.Warnings()
+	if state.Warnings = s.Warnings(); state.Done {
+		return state, s.Sync() // a drained disk must stay removed after a restart
+	}
 	return state, nil
 }
 
