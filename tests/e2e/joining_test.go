@@ -53,7 +53,7 @@ func TestWrongInvitations(t *testing.T) {
 	rewrite(t, clock, "65m")
 	b.refused("this invitation expired 5m", old...)
 	b.refused("mistyped", "join", strings.ToLower(old[1]))
-	b.refused(`unknown service "gatewy"`, append(b.join(a), "--services", "gatewy")...)
+	b.refused(`no service "gatewy"`, append(b.join(a), "--services", "gatewy")...)
 	b.refused("repeat hangar join", "server")
 
 	line := b.join(a)

@@ -121,7 +121,7 @@ func TestFind(t *testing.T) {
 	if a, err := (access{keyID: "flag", secret: "f", endpoint: "https://x"}).find("", "", keys); err != nil || a.keyID != "flag" || a.secret != "f" || a.endpoint != "https://x" {
 		t.Errorf("%+v, %v", a, err)
 	}
-	if _, err := (access{keyID: "flag"}).find("", "", keys); err == nil || !strings.Contains(err.Error(), "half") {
+	if _, err := (access{keyID: "flag"}).find("", "", keys); err == nil || !strings.Contains(err.Error(), "incomplete S3 credentials") {
 		t.Errorf("a key of one and the secret of another: %v", err)
 	}
 	if _, err := (access{}).find("", "", nil); err == nil || !strings.Contains(err.Error(), "hangar key create") {
