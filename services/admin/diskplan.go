@@ -15,7 +15,7 @@ func (s *Service) ApplyDisks(ctx context.Context, p DiskPlan) (done bool, err er
 	return s.ops.Layouts.ApplyDisks(ctx, p)
 }
 
-// Dispensable reports whether other nodes that are up have all data of the given nodes.
-func (s *Service) Dispensable(ctx context.Context, nodes ...object.NodeID) bool {
-	return s.ops.Layouts.Dispensable(ctx, nodes...)
+// Dispensable reports whether other nodes that are up, and not listed as offline, have all data of the given nodes.
+func (s *Service) Dispensable(ctx context.Context, offline []object.NodeID, nodes ...object.NodeID) bool {
+	return s.ops.Layouts.Dispensable(ctx, offline, nodes...)
 }

@@ -213,18 +213,31 @@ func (s *Set) keep(path string) bool {
 func (s *Set) checkRemoval(ctx context.Context, d *disk, c adminv2.DiskUpdate) (lost, lastCopy bool, err error) {
 	entry := locked(s, func() Disk { return d.Disk })
 	lost = !locked(s, d.online) || failed(s.update(d))
-	switch adm := s.runtime.Admin; {
+	switch {
 	case !lost && c.Add == c.Remove:
 		err = fmt.Errorf("%s still works. Mount the new disk at another path, and name both", d.Path)
 	case c.Add == "" && s.count(func(other *disk) bool { return other != d && !other.Leaving }) == 0:
 		err = fmt.Errorf("%s is the last disk", d.Path)
-	case !lost || adm.Dispensable(ctx, entry.nodes()...):
-	case c.GiveUp && c.Add != "" && adm.Dispensable(ctx, entry.Meta):
+	case !lost || s.dispensable(ctx, entry.nodes()...):
+	case c.GiveUp && c.Add != "" && s.dispensable(ctx, entry.Meta):
 		lastCopy = true
 	default:
 		err = fmt.Errorf("%s may have data that no online disk has: bring it or the other disks back. If that is impossible, see docs/operations/several-disks.md", d.Path)
 	}
 	return lost, lastCopy, err
+}
+
+// dispensable reports whether the online disks and other machines have all data of the given nodes.
+func (s *Set) dispensable(ctx context.Context, nodes ...object.NodeID) bool {
+	var offline []object.NodeID
+	s.mu.Lock()
+	for _, d := range s.m.Disks {
+		if !d.online() {
+			offline = append(offline, d.nodes()...)
+		}
+	}
+	s.mu.Unlock()
+	return s.runtime.Admin.Dispensable(ctx, offline, nodes...)
 }
 
 // prepare checks a directory and makes it a disk of the store, perhaps in place of another one.

@@ -138,7 +138,7 @@ func (s *Set) supervise(ctx context.Context, d *disk) {
 			retry.Reset()
 		}
 		node := locked(s, func() object.NodeID { return d.Meta })
-		if errors.Is(err, ErrOutdated) && s.runtime.Admin.Dispensable(ctx, node) {
+		if errors.Is(err, ErrOutdated) && s.dispensable(ctx, node) {
 			if err = setAside(d.Path, catalog.ServiceMeta); err == nil {
 				continue
 			}
@@ -297,7 +297,7 @@ func (s *Set) identifyNode(path, service string, open func(dir string) (object.N
 			return err
 		}
 		return s.identifyNode(path, service, open, known)
-	case !before.IsZero() && !s.runtime.Admin.Dispensable(s.runtime.Group.Context(), before):
+	case !before.IsZero() && !s.dispensable(s.runtime.Group.Context(), before):
 		return fmt.Errorf("%s has lost its data, and the online disks do not have all of it", dir)
 	}
 	s.mu.Lock()

@@ -127,19 +127,20 @@ func (o *Ops) unblock(ctx context.Context, l *catalog.Layout, lost []object.Node
 }
 
 // Dispensable reports whether other nodes that are up have every write that the given nodes have
-// acknowledged: in each of their replica sets, the rest is too small to form a quorum.
-func (o *Ops) Dispensable(ctx context.Context, nodes ...object.NodeID) bool {
+// acknowledged: in each of their replica sets, the rest is too small to form a quorum. The offline
+// nodes count as down, although the list of processes may not show that yet.
+func (o *Ops) Dispensable(ctx context.Context, offline []object.NodeID, nodes ...object.NodeID) bool {
 	l := o.View().Layout
 	if l == nil {
 		return true
 	}
 	o.Fleet.Look(ctx)
-	up := o.NodesUp()
+	up, absent := o.NodesUp(), slices.Concat(offline, nodes)
 	for _, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		for p := range ring.Assign {
 			set := ring.Sets(layout.Partition(p))[0]
-			rest := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return up[n] && !slices.Contains(nodes, n) })
+			rest := slices.DeleteFunc(slices.Clone(set), func(n object.NodeID) bool { return up[n] && !slices.Contains(absent, n) })
 			if slices.ContainsFunc(nodes, set.Has) && len(rest) >= set.Majority() {
 				return false
 			}
