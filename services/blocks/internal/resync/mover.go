@@ -248,7 +248,12 @@ func (m *Mover) Pass(ctx context.Context) error {
 	m.mu.Unlock()
 	var needed []layout.Partition
 	for p := range layout.Partition(ring.Partitions()) {
-		if held, follows := m.Store.Held(p); follows && ring.Holds(p, m.Self) && !ring.StandsBy(p, m.Self) && (!held.Complete || m.doubts(p)) {
+		since, member := ring.JoinedAt(p, m.Self)
+		switch held, follows := m.Store.Held(p); {
+		case !member || ring.StandsBy(p, m.Self):
+		case !follows || held.Since != since:
+			return errNotFollowed
+		case !held.Complete || m.doubts(p):
 			needed = append(needed, p)
 		}
 	}
@@ -257,18 +262,13 @@ func (m *Mover) Pass(ctx context.Context) error {
 	var errs []error
 	var g errgroup.Group
 	g.SetLimit(filling)
-	for i := range ring.Partitions() {
-		p := layout.Partition(i)
-		since, member := ring.JoinedAt(p, m.Self)
+	for _, p := range needed {
+		since, _ := ring.JoinedAt(p, m.Self)
 		held, follows := m.Store.Held(p)
-		complete := follows && held.Complete && held.Since == since
-		if !member || ring.StandsBy(p, m.Self) || complete && !m.doubts(p) {
-			continue
-		}
 		g.Go(func() error {
 			err := errNotFollowed
 			if follows && held.Since == since {
-				err = m.fill(ctx, ring, p, since, complete)
+				err = m.fill(ctx, ring, p, since, held.Complete)
 			}
 			if err == nil {
 				m.succeeded()

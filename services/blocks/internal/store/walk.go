@@ -14,7 +14,7 @@ import (
 )
 
 // A page of a listing in disk order ends after so much content or time.
-const diskPageBytes, diskPageTime = 32 << 20, 500 * time.Millisecond
+const diskPageBytes, diskPageTime = 32 << 20, 2 * time.Second
 
 // Cursor is a position in disk order. The zero value is the beginning.
 type Cursor struct {
