@@ -1,4 +1,4 @@
-// Package exemplar links latency histograms to traces.
+// Package exemplar links latency histograms to the traces of sampled requests.
 package exemplar
 
 import (

@@ -11,7 +11,6 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -86,6 +85,13 @@ func NewMeter(rows metaapi.Rows, ready func() error, log *slog.Logger) *Meter {
 	}
 }
 
+func wake(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
 // Count adds the usage of a request. It never blocks on I/O.
 func (m *Meter) Count(now time.Time, l Line) {
 	const hour = int64(time.Hour / time.Second)
@@ -100,12 +106,12 @@ func (m *Meter) Count(now time.Time, l Line) {
 	if line == nil {
 		line = &Line{Key: at.key, Bucket: at.bucket, Name: l.Name}
 		m.pending[at] = line
-		patience.Wake(m.counted)
+		wake(m.counted)
 	}
 	line.add(&l)
 	if m.sum.add(&l); !m.signaled && (m.sum.Writes > 0 || m.sum.Requests >= manyRequests || m.sum.BytesIn+m.sum.BytesOut >= manyBytes) {
 		m.signaled = true
-		patience.Wake(m.worthWriting)
+		wake(m.worthWriting)
 	}
 }
 
@@ -175,8 +181,8 @@ func (m *Meter) Run(ctx context.Context, now func() time.Time) error {
 		attempt, cancel := context.WithTimeout(ctx, flushDelay)
 		if err := m.Flush(attempt, now()); err != nil {
 			m.log.DebugContext(ctx, "usage is not stored yet", "error", err)
-			patience.Wake(m.counted)
-			patience.Wake(m.worthWriting)
+			wake(m.counted)
+			wake(m.worthWriting)
 		}
 		cancel()
 	}
