@@ -106,7 +106,8 @@ func existingAncestor(path string) (ancestor string, device uint64) {
 // mountedOn reports whether the file system of path is mounted on a directory of the given device.
 func mountedOn(path string, device uint64) bool {
 	path, own := existingAncestor(path)
-	for above := own; path != filepath.Dir(path); {
+	for path != filepath.Dir(path) {
+		var above uint64
 		if path, above = existingAncestor(filepath.Dir(path)); above != own {
 			return above == device
 		}
