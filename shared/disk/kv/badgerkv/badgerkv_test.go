@@ -224,6 +224,14 @@ func TestOpenErrors(t *testing.T) {
 // TestVerifyFindsDamage: whatever is damaged of a table is told, once all others were
 // read, and is out of the store soon after.
 func TestVerifyFindsDamage(t *testing.T) {
+	// Each case has its own store. A repair adds a table, and the fifth starts a compaction, which
+	// may replace the table that is being corrupted.
+	for _, at := range []float64{0, 0.4, 0.8} {
+		t.Run(fmt.Sprint(at), func(t *testing.T) { checkVerifyFindsDamage(t, at) })
+	}
+}
+
+func checkVerifyFindsDamage(t *testing.T, at float64) {
 	dir := t.TempDir()
 	opt := small
 	opt.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
@@ -241,32 +249,30 @@ func TestVerifyFindsDamage(t *testing.T) {
 	if err := verify(); err != nil {
 		t.Fatal(err)
 	}
-	for _, at := range []float64{0, 0.4, 0.8} {
-		tables, err := glob.In(dir, "*.sst")
-		if err != nil || len(tables) == 0 {
-			t.Fatal(tables, err)
+	tables, err := glob.In(dir, "*.sst")
+	if err != nil || len(tables) == 0 {
+		t.Fatal(tables, err)
+	}
+	info, err := os.Stat(tables[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	overwrite(t, tables[0], []byte{0xf5, 0x5f, 0xf5}, int64(at*float64(info.Size())))
+	if err := verify(); !fault.Is(err, fault.Corrupt) || !strings.Contains(err.Error(), filepath.Base(tables[0])) {
+		t.Errorf("damage at %v of a table: %v", at, err)
+	}
+	for tries := 0; verify() != nil; tries++ {
+		if tries == 1000 {
+			t.Fatal("the damage stays")
 		}
-		info, err := os.Stat(tables[0])
-		if err != nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if len(s.Damage()) == 0 {
+		t.Error("nothing is said to be lost")
+	}
+	for _, d := range s.Damage() {
+		if err := s.Mended(d); err != nil {
 			t.Fatal(err)
-		}
-		overwrite(t, tables[0], []byte{0xf5, 0x5f, 0xf5}, int64(at*float64(info.Size())))
-		if err := verify(); !fault.Is(err, fault.Corrupt) || !strings.Contains(err.Error(), filepath.Base(tables[0])) {
-			t.Errorf("damage at %v of a table: %v", at, err)
-		}
-		for tries := 0; verify() != nil; tries++ {
-			if tries == 1000 {
-				t.Fatal("the damage stays")
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-		if len(s.Damage()) == 0 {
-			t.Error("nothing is said to be lost")
-		}
-		for _, d := range s.Damage() {
-			if err := s.Mended(d); err != nil {
-				t.Fatal(err)
-			}
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
