@@ -70,7 +70,7 @@ func (s *server) storage(n conns, adm *admin.Service, rows metaapi.Rows) (err er
 	return err
 }
 
-// startMeta starts a metadata node, whose errors pass through refill.
+// startMeta starts a metadata node, and passes the node's errors to refill.
 func (s *server) startMeta(n storageNode, c meta.Config, refill func(context.Context, error) error) (failing func() error, err error) {
 	m, err := meta.New(c, meta.Deps{Server: n.conn, Caller: n.conn, Control: s.mirror, Fresh: s.mirror.Fresh, Telemetry: n.t, Now: s.now, Clock: n.clock, Others: true, Stirred: s.mirror.Current})
 	if err != nil {

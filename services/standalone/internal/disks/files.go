@@ -228,7 +228,7 @@ func (s *Set) adoptFiles(origin string) error {
 	return copyFiles(origin, s.Dir, map[string]stamp{})
 }
 
-// removeMovedFiles deletes the former control states of a converted server, whose secrets would
+// removeMovedFiles deletes the former control states of a converted server. Old secrets would
 // otherwise outlive a key rotation.
 func (s *Set) removeMovedFiles(d *disk) (err error) {
 	if !d.Origin || d.Path == s.Dir {

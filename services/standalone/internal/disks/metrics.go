@@ -24,7 +24,7 @@ func (m *Metrics) Add(g *lifecycle.Group, path string, node *prometheus.Registry
 	g.Defer("metrics", func(context.Context) error { m.nodes.Delete(node); return nil })
 }
 
-// sample is a metric whose value has been read. The registry would call a gauge's function without a
+// sample is a snapshot of a metric's value. The registry would call a gauge's function without a
 // timeout.
 type sample struct {
 	prometheus.Metric

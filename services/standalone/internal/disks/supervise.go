@@ -40,7 +40,7 @@ var ErrOutdated = errors.New("its metadata has to be refilled")
 
 var errAbsent = errors.New("the disk is not mounted, or was wiped")
 
-// Runtime is what a Set needs from the running server.
+// Runtime holds the dependencies that the running server provides to a Set.
 type Runtime struct {
 	Group *lifecycle.Group
 	Admin *admin.Service
@@ -229,7 +229,7 @@ func failed(err error) bool {
 	return err != nil && !osfile.IsDiskFull(err) && !errors.Is(err, syscall.EDQUOT)
 }
 
-// startNodes starts those nodes of a disk that are not running yet.
+// startNodes starts a disk's metadata and block nodes, unless they are already running.
 func (s *Set) startNodes(g *lifecycle.Group, d *disk, running map[string]func() error) (err error) {
 	if running[catalog.ServiceMeta] != nil || len(running) > 0 && !locked(s, func() bool { return d.HasMeta }) {
 		return nil
