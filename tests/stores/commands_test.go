@@ -226,7 +226,8 @@ func (s *store) testImport(t *testing.T, source *harness.Server) {
 
 // testBackup creates, prunes and restores backups. One upload is corrupted in transit, and the
 // bucket has a default retention if the store supports Object Lock.
-func (s *store) testBackup(t *testing.T, small *harness.Server) {
+func (s *store) testBackup(t *testing.T) {
+	small := harness.Start(t) // not shared: a backup that overlaps a restore is reported as incomplete
 	c, bucket := harness.SDK(small.S3), s.bucket(t, "backup")
 	kept := makeBucket(t, c, s.name+"-kept", false, false)
 	original := put(t, c, kept, "file", content(100_000))

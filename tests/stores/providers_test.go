@@ -69,7 +69,7 @@ type store struct {
 // TestConformance runs every test against every provider.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	source, backend, small := harness.Start(t), harness.Start(t), harness.Start(t)
+	source, backend := harness.Start(t), harness.Start(t)
 	for _, p := range providers {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -86,7 +86,7 @@ func TestConformance(t *testing.T) {
 			t.Run("keys", s.testKeys)
 			t.Run("replication", func(t *testing.T) { s.testReplication(t, source) })
 			t.Run("import", func(t *testing.T) { s.testImport(t, source) })
-			t.Run("backup", func(t *testing.T) { s.testBackup(t, small) })
+			t.Run("backup", s.testBackup)
 		})
 	}
 }
