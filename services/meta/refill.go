@@ -1,7 +1,9 @@
 package meta
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"hangar.example/hangar.git/services/meta/internal/antientropy"
 	"hangar.example/hangar.git/services/meta/internal/membership"
@@ -73,7 +75,7 @@ func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKe
 			a.Err = metarpc.DecodeRow(a.Message, &reply)
 		}
 		if a.Err != nil || reply.Code != register.Held {
-			err = a.Err
+			err = cmp.Or(a.Err, err)
 			return false
 		}
 		switch heard++; {
@@ -89,8 +91,6 @@ func (f *refiller) ask(ctx context.Context, ring *layout.Ring, key metaapi.RowKe
 	if heard >= antientropy.RestoreQuorum(len(set)) {
 		return newest, holder, lacking, nil
 	}
-	if err == nil {
-		err = gatherErr
-	}
+	err = cmp.Or(err, gatherErr, errors.New("the others have a newer layout or control state"))
 	return newest, holder, lacking, fault.Wrap(fault.Unavailable, err, "only %d of the other replicas answered a read of a lost row", heard)
 }

@@ -70,8 +70,11 @@ func (w *Worker) restoreFrom(ctx context.Context, ring *layout.Ring, n object.No
 				rows = append(rows, Row{Key: row.Key, Lost: true})
 			}
 		}
-		if failed, err := w.mend(ctx, n, rows); failed > 0 {
-			return fault.Wrap(fault.Unavailable, err, "%d lost rows could not be restored", failed)
+		switch failed, err := w.mend(ctx, n, rows); {
+		case err != nil:
+			return fault.Wrap(fault.Unavailable, err, "lost rows could not be restored")
+		case failed > 0:
+			return fault.New(fault.Unavailable, "%d lost rows could not be restored", failed)
 		}
 		if page.Done || to != nil && bytes.Compare(page.Next, to) > 0 {
 			return nil
