@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type Items struct {
 
 	mu        sync.Mutex
 	hot       []hotKey    // guarded by mu
+	ranges    []int       // numbers the current prefix of each slot; guarded by mu
 	followers []*follower // guarded by mu
 	init      sync.Once
 }
@@ -39,14 +41,22 @@ func (w *Items) partition(n int) string { return fmt.Sprintf("%sitems-%d", w.Pre
 
 // use names the present item of a slot.
 func (w *Items) use(slot int) string {
-	w.init.Do(func() { w.hot = make([]hotKey, w.Keys) })
+	w.init.Do(func() { w.hot, w.ranges = make([]hotKey, w.Keys), make([]int, w.Keys) })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k := &w.hot[slot]
 	if k.used++; k.used > itemLife || k.open > itemOpen {
 		*k = hotKey{generation: k.generation + 1}
 	}
-	return itemKey(w.partition(slot%itemPartitions), fmt.Sprintf("%d-%d", slot, k.generation))
+	return itemKey(w.partition(slot%itemPartitions), fmt.Sprintf("%d-%d-%d", slot, w.ranges[slot], k.generation))
+}
+
+// leaveRange moves a slot to a new prefix after a range deletion with an unknown outcome. That deletion
+// may affect every later item in its range, and each such deletion multiplies the checker's work.
+func (w *Items) leaveRange(slot int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.ranges[slot]++
 }
 
 func (w *Items) opened(slot int) {
@@ -205,7 +215,7 @@ func (c *itemClient) batch(ctx context.Context, slot int, key string) {
 	}
 }
 
-// sweep deletes an item, or all that the slot had, with a DeleteBatch.
+// sweep deletes an item, or all items with its prefix, with a DeleteBatch.
 func (c *itemClient) sweep(ctx context.Context, slot int, key string) {
 	o := c.op(check.Sweep, key)
 	c.n++
@@ -213,7 +223,7 @@ func (c *itemClient) sweep(ctx context.Context, slot int, key string) {
 	partition, sort := splitKey(key)
 	s := wireSweep{Partition: partition, Start: &sort, Single: true}
 	if c.rng.IntN(2) == 0 {
-		prefix := fmt.Sprintf("%d-", slot)
+		prefix := sort[:strings.LastIndex(sort, "-")+1]
 		s = wireSweep{Partition: partition, Prefix: &prefix}
 		o.Key, o.To = itemKey(partition, prefix), ""
 	}
@@ -226,6 +236,9 @@ func (c *itemClient) sweep(ctx context.Context, slot int, key string) {
 		} else {
 			o.Deleted = results[0].Deleted
 		}
+	}
+	if o.Verdict == check.Maybe && !s.Single {
+		c.w.leaveRange(slot)
 	}
 	c.wrote(slot, o)
 }
