@@ -196,7 +196,7 @@ func (s *Set) findOrigin(all []directory) (origin string, err error) {
 	}
 	switch {
 	case origin == "" && s.o.MustExist:
-		return "", errors.New("the disks hold no store, and HANGAR_NEW_STORE=false says that there is one: are they mounted?")
+		return "", errors.New("the disks hold no store, and HANGAR_NEW_STORE=false forbids creating one: are they mounted?")
 	case s.o.Spread && (origin == "" || slices.Contains(s.o.Paths, origin)):
 		return "", errors.New("HANGAR_BLOCKS_DATA_DIRS goes with HANGAR_DISKS only while a store moves to the disks: name that store with --data, and new directories as the disks")
 	}
