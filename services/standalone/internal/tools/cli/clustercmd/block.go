@@ -36,15 +36,13 @@ func blockErrors(c *command.CLI) *cobra.Command {
 }
 
 func blockShow(c *command.CLI) *cobra.Command {
-	cmd := &cobra.Command{
+	return onNodes(c, &cobra.Command{
 		Use: "info HASH", Short: "Show which objects a block belongs to", Args: cobra.ExactArgs(1),
 		Example: "  hangar block info 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return callNodes(c, cmd, nodes, adminclient.GetBlockInfo(adminv2.WhichBlock{BlockHash: &args[0]}), printBlock)
-	}
-	return cmd
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return callNodes(c, cmd, adminclient.GetBlockInfo(adminv2.WhichBlock{BlockHash: &args[0]}), printBlock)
+		},
+	})
 }
 
 func printBlock(p *terminal.Page, m adminv2.PerNode[adminv2.BlockInfo]) {
@@ -79,20 +77,19 @@ func blockRetry(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "retry-resync {--all | HASH…}", Short: "Retry the resync of blocks now", Args: cobra.ArbitraryArgs,
 		Example: "  hangar block retry-resync --all\n  hangar block retry-resync 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08 --node 8f3a",
-	}
-	nodes := onNode(c, cmd)
-	cmd.Flags().BoolVar(&all, "all", false, "all blocks with errors")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if all == (len(args) > 0) {
-			return command.UsageError(fmt.Errorf("specify block hashes, or --all"))
-		}
-		return callNodes(c, cmd, nodes, adminclient.RetryBlockResync(adminv2.RetryBlocks{All: all, BlockHashes: args}), func(p *terminal.Page, m adminv2.PerNode[adminv2.RetriedBlocks]) {
-			for _, id := range succeeded(m) {
-				p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(m.Success[id].Count, "block"), " queued for retry")
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if all == (len(args) > 0) {
+				return command.UsageError(fmt.Errorf("specify block hashes, or --all"))
 			}
-		})
+			return callNodes(c, cmd, adminclient.RetryBlockResync(adminv2.RetryBlocks{All: all, BlockHashes: args}), func(p *terminal.Page, m adminv2.PerNode[adminv2.RetriedBlocks]) {
+				for _, id := range succeeded(m) {
+					p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(m.Success[id].Count, "block"), " queued for retry")
+				}
+			})
+		},
 	}
-	return cmd
+	cmd.Flags().BoolVar(&all, "all", false, "all blocks with errors")
+	return onNode(c, cmd)
 }
 
 func blockPurge(c *command.CLI) *cobra.Command {
@@ -101,18 +98,17 @@ func blockPurge(c *command.CLI) *cobra.Command {
 		Long: `Delete all objects and unfinished uploads that reference permanently lost blocks.
 The rest of their data is deleted too.`,
 		Example: "  hangar block purge 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08",
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := c.Confirm(cmd, fmt.Sprintf("Delete all objects that reference the given %s?", terminal.Plural(int64(len(args)), "block"))); err != nil {
-			return err
-		}
-		return callNodes(c, cmd, nodes, adminclient.PurgeBlocks(args), func(p *terminal.Page, m adminv2.PerNode[adminv2.PurgedBlocks]) {
-			for _, id := range succeeded(m) {
-				x := m.Success[id]
-				p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(x.BlocksPurged, "block"), " purged, ", terminal.Plural(x.ObjectsDeleted, "object"), " and ", terminal.Plural(x.UploadsDeleted, "upload"), " deleted")
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := c.Confirm(cmd, fmt.Sprintf("Delete all objects that reference the given %s?", terminal.Plural(int64(len(args)), "block"))); err != nil {
+				return err
 			}
-		})
+			return callNodes(c, cmd, adminclient.PurgeBlocks(args), func(p *terminal.Page, m adminv2.PerNode[adminv2.PurgedBlocks]) {
+				for _, id := range succeeded(m) {
+					x := m.Success[id]
+					p.Line("Node ", command.ShortID(id), ": ", terminal.Plural(x.BlocksPurged, "block"), " purged, ", terminal.Plural(x.ObjectsDeleted, "object"), " and ", terminal.Plural(x.UploadsDeleted, "upload"), " deleted")
+				}
+			})
+		},
 	}
-	return c.Dangerous(cmd)
+	return c.Dangerous(onNodes(c, cmd))
 }

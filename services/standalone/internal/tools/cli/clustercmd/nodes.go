@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -18,18 +17,15 @@ import (
 // succeeded returns the sorted ids of the nodes on which an operation succeeded.
 func succeeded[T any](m adminv2.PerNode[T]) []string { return slices.Sorted(maps.Keys(m.Success)) }
 
-// callNodes sends a request to the selected nodes, prints the response, and returns an error if any
-// node failed.
-func callNodes[T any](c *command.CLI, cmd *cobra.Command, nodes nodeQuery, op adminclient.Op[adminv2.PerNode[T]], print func(*terminal.Page, adminv2.PerNode[T])) (err error) {
-	if op.Query, err = nodes(); err != nil {
-		return err
-	}
-	a, err := c.Call(cmd, op.Request)
+// callNodes sends a request to the nodes that --node selects, prints the response, and returns an
+// error if any node failed.
+func callNodes[T any](c *command.CLI, cmd *cobra.Command, op adminclient.Op[adminv2.PerNode[T]], print func(*terminal.Page, adminv2.PerNode[T])) error {
+	node, err := selectedNode(c, cmd)
 	if err != nil {
 		return err
 	}
-	var m adminv2.PerNode[T]
-	if err := a.Decode(&m); err != nil {
+	a, m, err := command.FetchAnswer(c, cmd, op.With("node", node))
+	if err != nil {
 		return err
 	}
 	if c.JSON() || len(m.Success) > 0 || len(m.Error) == 0 {
@@ -65,35 +61,28 @@ func failures[T any](m adminv2.PerNode[T]) error {
 	return fmt.Errorf("node %s", list)
 }
 
-// nodeQuery returns the query parameters that select nodes.
-type nodeQuery func() (url.Values, error)
-
-// onNodes adds the flags --node and --all to a command. The returned query selects all nodes unless
-// --node is given.
-func onNodes(c *command.CLI, cmd *cobra.Command) nodeQuery {
-	query := onNode(c, cmd)
+// onNodes adds the flags --node and --all to a command that uses callNodes.
+func onNodes(c *command.CLI, cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolP("all", "a", false, "all nodes (the default)")
-	cmd.MarkFlagsMutuallyExclusive("node", "all")
-	return query
+	onNode(c, cmd).MarkFlagsMutuallyExclusive("node", "all")
+	return cmd
 }
 
 // onNode is like onNodes, but adds only the flag --node.
-func onNode(c *command.CLI, cmd *cobra.Command) nodeQuery {
-	var node string
-	cmd.Flags().StringVar(&node, "node", "", "only this node: its id or a prefix of it")
+func onNode(c *command.CLI, cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().String("node", "", "only this node: its id or a prefix of it")
 	c.CompleteFlag(cmd, "node", nodeNames)
-	return func() (url.Values, error) {
-		if node == "" {
-			return url.Values{"node": {"*"}}, nil
-		}
-		return queryFor(c, cmd, node)
-	}
+	return cmd
 }
 
-// queryFor returns the query parameters that select a node by a prefix of its id.
-func queryFor(c *command.CLI, cmd *cobra.Command, prefix string) (url.Values, error) {
-	id, err := c.FindNode(cmd, prefix)
-	return url.Values{"node": {id}}, err
+// selectedNode returns the id of the node that --node names. For a command with the flag --all, the
+// default is "*", which selects all nodes.
+func selectedNode(c *command.CLI, cmd *cobra.Command) (string, error) {
+	prefix := cmd.Flag("node").Value.String()
+	if prefix == "" && cmd.Flag("all") != nil {
+		return "*", nil
+	}
+	return c.FindNode(cmd, prefix)
 }
 
 func nodeNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err error) {
@@ -106,7 +95,6 @@ func nodeNames(c *command.CLI, cmd *cobra.Command) (out []cobra.Completion, err 
 
 // runsOnNodes completes a command that sends a fixed request to the nodes that its flags select.
 func runsOnNodes[T any](c *command.CLI, cmd *cobra.Command, op adminclient.Op[adminv2.PerNode[T]], print func(*terminal.Page, adminv2.PerNode[T])) *cobra.Command {
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return callNodes(c, cmd, nodes, op, print) }
-	return cmd
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return callNodes(c, cmd, op, print) }
+	return onNodes(c, cmd)
 }

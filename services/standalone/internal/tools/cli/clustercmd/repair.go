@@ -83,7 +83,6 @@ func repairOf(c *command.CLI, use, short string, kind adminv2.RepairType) *cobra
 		Use: use, Short: short, Args: cobra.NoArgs,
 		Example: "  " + path + "\n  " + path + " --node 8f3a",
 	}
-	nodes := onNodes(c, cmd)
 	wait := new(bool)
 	if use != "pause" && use != "cancel" {
 		cmd.Flags().BoolVar(wait, "wait", false, "show the progress until it is done")
@@ -92,22 +91,22 @@ func repairOf(c *command.CLI, use, short string, kind adminv2.RepairType) *cobra
 		var before map[workerID]adminv2.WorkerInfo
 		if *wait {
 			var err error
-			if before, _, err = atWork(c, cmd, nodes); err != nil {
+			if before, _, err = atWork(c, cmd); err != nil {
 				return err
 			}
 		}
-		failed := callNodes(c, cmd, nodes, adminclient.LaunchRepairOperation(adminv2.RepairOrder{RepairType: &kind}), done[*struct{}]("ordered"))
+		failed := callNodes(c, cmd, adminclient.LaunchRepairOperation(adminv2.RepairOrder{RepairType: &kind}), done[*struct{}]("ordered"))
 		if e, ok := errors.AsType[*command.Error](failed); !*wait || failed != nil && (!ok || e.Code != command.ExitPartial) {
 			return failed
 		}
-		if err := awaitWorkers(c, cmd, nodes, before); err != nil || c.JSON() {
+		if err := awaitWorkers(c, cmd, before); err != nil || c.JSON() {
 			return cmp.Or(err, failed)
 		}
 		p := c.Page(cmd)
 		p.Line("Done: hangar worker list shows the results")
 		return cmp.Or(p.Flush(), failed)
 	}
-	return cmd
+	return onNodes(c, cmd)
 }
 
 // gatewayWorkers can become busy at any time and stay so. No repair starts them, so --wait ignores them.
@@ -121,12 +120,12 @@ type workerID struct {
 
 // atWork lists the workers of nodes that have work at hand, and says why the others
 // do not answer.
-func atWork(c *command.CLI, cmd *cobra.Command, nodes nodeQuery) (busy map[workerID]adminv2.WorkerInfo, silent map[string]string, err error) {
-	q, err := nodes()
+func atWork(c *command.CLI, cmd *cobra.Command) (busy map[workerID]adminv2.WorkerInfo, silent map[string]string, err error) {
+	selected, err := selectedNode(c, cmd)
 	if err != nil {
 		return nil, nil, err
 	}
-	m, err := command.Fetch(c, cmd, adminclient.ListWorkers(adminv2.WhichWorkers{}).WithQuery(q))
+	m, err := command.Fetch(c, cmd, adminclient.ListWorkers(adminv2.WhichWorkers{}).With("node", selected))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -143,11 +142,11 @@ func atWork(c *command.CLI, cmd *cobra.Command, nodes nodeQuery) (busy map[worke
 
 // awaitWorkers shows what the workers have to do that an order set to work, all
 // that work now and did not before, until they have done it.
-func awaitWorkers(c *command.CLI, cmd *cobra.Command, nodes nodeQuery, before map[workerID]adminv2.WorkerInfo) error {
+func awaitWorkers(c *command.CLI, cmd *cobra.Command, before map[workerID]adminv2.WorkerInfo) error {
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
 	mine := map[workerID]bool{}
 	for first, poll := true, patience.NewBackoff(100*time.Millisecond, 2*time.Second); ; first = false {
-		busy, silent, err := atWork(c, cmd, nodes)
+		busy, silent, err := atWork(c, cmd)
 		if err != nil {
 			return err
 		}

@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 
@@ -45,14 +44,13 @@ func workerList(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List background workers", Args: cobra.NoArgs,
 		Example: "  hangar worker list\n  hangar worker list --busy --node 8f3a\n  hangar worker list --errors",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return callNodes(c, cmd, adminclient.ListWorkers(adminv2.WhichWorkers{BusyOnly: busy, ErrorOnly: failing}), printWorkers)
+		},
 	}
-	nodes := onNodes(c, cmd)
 	cmd.Flags().BoolVar(&busy, "busy", false, "only busy workers")
 	cmd.Flags().BoolVar(&failing, "errors", false, "only workers with errors")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return callNodes(c, cmd, nodes, adminclient.ListWorkers(adminv2.WhichWorkers{BusyOnly: busy, ErrorOnly: failing}), printWorkers)
-	}
-	return cmd
+	return onNodes(c, cmd)
 }
 
 func printWorkers(p *terminal.Page, m adminv2.PerNode[[]adminv2.WorkerInfo]) {
@@ -100,7 +98,6 @@ func optional[T any](v *T, format func(T) string) string {
 }
 
 func workerShow(c *command.CLI) *cobra.Command {
-	var node string
 	cmd := &cobra.Command{
 		Use: "info ID --node NODE", Short: "Show one worker of a node", Args: cobra.ExactArgs(1),
 		Example: "  hangar worker info 3 --node 8f3a",
@@ -109,11 +106,10 @@ func workerShow(c *command.CLI) *cobra.Command {
 			if err != nil || number < 0 {
 				return command.UsageError(fmt.Errorf("worker %q: want its number, see hangar worker list", args[0]))
 			}
-			nodes := func() (url.Values, error) { return queryFor(c, cmd, node) }
-			return callNodes(c, cmd, nodes, adminclient.GetWorkerInfo(adminv2.WhichWorker{ID: &number}), printWorker)
+			return callNodes(c, cmd, adminclient.GetWorkerInfo(adminv2.WhichWorker{ID: &number}), printWorker)
 		},
 	}
-	cmd.Flags().StringVar(&node, "node", "", "the node's id or a prefix of it")
+	cmd.Flags().String("node", "", "the node's id or a prefix of it")
 	_ = cmd.MarkFlagRequired("node") // fails only for a flag that does not exist
 	c.CompleteFlag(cmd, "node", nodeNames)
 	return cmd
@@ -146,32 +142,30 @@ func printWorker(p *terminal.Page, m adminv2.PerNode[adminv2.WorkerInfo]) {
 }
 
 func workerGet(c *command.CLI) *cobra.Command {
-	cmd := &cobra.Command{
+	return onNodes(c, &cobra.Command{
 		Use: "get [VARIABLE]", Short: "Show the run-time variables of nodes", Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: c.CompleteArgs(false, variableNames),
 		Example:           "  hangar worker get\n  hangar worker get scrub-tranquility --node 8f3a",
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		var in adminv2.WhichVariable
-		if len(args) > 0 {
-			in.Variable = &args[0]
-		}
-		return callNodes(c, cmd, nodes, adminclient.GetWorkerVariable(in), func(p *terminal.Page, m adminv2.PerNode[map[string]string]) {
-			t := terminal.NewTable("NODE", "VARIABLE", "VALUE")
-			for _, id := range succeeded(m) {
-				for _, name := range slices.Sorted(maps.Keys(m.Success[id])) {
-					t.Row(command.ShortID(id), name, m.Success[id][name])
-				}
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var in adminv2.WhichVariable
+			if len(args) > 0 {
+				in.Variable = &args[0]
 			}
-			p.List(t, "There are no variables")
-		})
-	}
-	return cmd
+			return callNodes(c, cmd, adminclient.GetWorkerVariable(in), func(p *terminal.Page, m adminv2.PerNode[map[string]string]) {
+				t := terminal.NewTable("NODE", "VARIABLE", "VALUE")
+				for _, id := range succeeded(m) {
+					for _, name := range slices.Sorted(maps.Keys(m.Success[id])) {
+						t.Row(command.ShortID(id), name, m.Success[id][name])
+					}
+				}
+				p.List(t, "There are no variables")
+			})
+		},
+	})
 }
 
 func workerSet(c *command.CLI) *cobra.Command {
-	cmd := &cobra.Command{
+	return onNodes(c, &cobra.Command{
 		Use: "set VARIABLE VALUE", Short: "Change a run-time variable of nodes", Args: cobra.ExactArgs(2),
 		Long: `Change a run-time variable of nodes; the value survives restarts. NAME-tranquility
 throttles a worker: it sleeps that many times as long as it works, or adapts to the
@@ -179,12 +173,10 @@ load with adaptive. NAME-interval is the approximate time between automatic runs
 such as 7d, or off.`,
 		Example:           "  hangar worker set scrub-tranquility 2\n  hangar worker set scrub-tranquility 10 --node 8f3a\n  hangar worker set repair-tables-interval 7d",
 		ValidArgsFunction: c.CompleteArgs(false, variableNames, nil),
-	}
-	nodes := onNodes(c, cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return callNodes(c, cmd, nodes, adminclient.SetWorkerVariable(adminv2.VariableChange{Variable: &args[0], Value: &args[1]}), done[adminv2.Variable](args[0]+" is "+args[1]))
-	}
-	return cmd
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return callNodes(c, cmd, adminclient.SetWorkerVariable(adminv2.VariableChange{Variable: &args[0], Value: &args[1]}), done[adminv2.Variable](args[0]+" is "+args[1]))
+		},
+	})
 }
 
 func variableNames(c *command.CLI, cmd *cobra.Command) ([]cobra.Completion, error) {

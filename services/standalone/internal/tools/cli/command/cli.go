@@ -66,12 +66,17 @@ func (c *CLI) Call(cmd *cobra.Command, r adminclient.Request) (adminclient.Answe
 }
 
 // Fetch calls an operation and decodes the response.
-func Fetch[T any](c *CLI, cmd *cobra.Command, op adminclient.Op[T]) (v T, err error) {
-	a, err := c.Call(cmd, op.Request)
-	if err == nil {
+func Fetch[T any](c *CLI, cmd *cobra.Command, op adminclient.Op[T]) (T, error) {
+	_, v, err := FetchAnswer(c, cmd, op)
+	return v, err
+}
+
+// FetchAnswer is like Fetch, and also returns the undecoded response for Show.
+func FetchAnswer[T any](c *CLI, cmd *cobra.Command, op adminclient.Op[T]) (a adminclient.Answer, v T, err error) {
+	if a, err = c.Call(cmd, op.Request); err == nil {
 		err = a.Decode(&v)
 	}
-	return v, err
+	return a, v, err
 }
 
 // Page returns a page for standard output.
