@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -96,14 +97,12 @@ func watchLayout(c *command.CLI, cmd *cobra.Command, version uint64) error {
 }
 
 // awaitLayout shows the progress of a change, as watch does, and returns the layout then.
-func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (a adminclient.Answer, err error) {
-	var l adminv2.ClusterLayout
-	if a, err = fetchLayout(c, cmd, &l); err != nil {
+func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (adminclient.Answer, error) {
+	a, l, err := command.FetchAnswer(c, cmd, adminclient.GetClusterLayout)
+	if err != nil {
 		return a, err
 	}
-	if version == 0 {
-		version = l.Version
-	}
+	version = cmp.Or(version, l.Version)
 	progress, done, moved := terminal.NewProgress(cmd.OutOrStdout()), "", time.Now()
 	for poll := patience.NewBackoff(100*time.Millisecond, time.Second); l.Change != nil && l.Version == version; {
 		if now := changeText(l.Change, false, false); now != done {
@@ -117,8 +116,7 @@ func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (a admincli
 		if err := poll.Sleep(cmd.Context()); err != nil {
 			return a, err
 		}
-		l = adminv2.ClusterLayout{}
-		if a, err = fetchLayout(c, cmd, &l); err != nil {
+		if a, l, err = command.FetchAnswer(c, cmd, adminclient.GetClusterLayout); err != nil {
 			return a, err
 		}
 	}
@@ -127,15 +125,6 @@ func awaitLayout(c *command.CLI, cmd *cobra.Command, version uint64) (a admincli
 	}
 	if l.Version != version {
 		err = fmt.Errorf("version %d was aborted or replaced: the layout is at version %d", version, l.Version)
-	}
-	return a, err
-}
-
-// fetchLayout reads the layout into l.
-func fetchLayout(c *command.CLI, cmd *cobra.Command, l *adminv2.ClusterLayout) (adminclient.Answer, error) {
-	a, err := c.Call(cmd, adminclient.GetClusterLayout.Request)
-	if err == nil {
-		err = a.Decode(l)
 	}
 	return a, err
 }
@@ -174,66 +163,55 @@ func layoutHistory(c *command.CLI) *cobra.Command {
 // at names the version of the layout that an order is about.
 func at(version uint64) adminv2.AtVersion { return adminv2.AtVersion{Version: &version} }
 
-// changeVersion is the version of the change under way, unless one was given.
-func changeVersion(c *command.CLI, cmd *cobra.Command, version uint64) (uint64, error) {
-	if cmd.Flags().Changed("version") {
-		return version, nil
+// onChange completes a command that acts on a layout change: the one that --version names, or else
+// the running one.
+func onChange(c *command.CLI, cmd *cobra.Command, run func(*cobra.Command, adminv2.AtVersion) error) *cobra.Command {
+	version := cmd.Flags().Uint64("version", 0, "layout version of the running change (default: the current one)")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().Changed("version") {
+			return run(cmd, at(*version))
+		}
+		l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
+		if err != nil {
+			return err
+		}
+		if l.Change == nil {
+			return errors.New("no layout change is under way")
+		}
+		return run(cmd, at(l.Version))
 	}
-	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
-	if err != nil {
-		return 0, err
-	}
-	if l.Change == nil {
-		return 0, errors.New("no layout change is under way")
-	}
-	return l.Version, nil
+	return cmd
 }
 
 func layoutSkip(c *command.CLI) *cobra.Command {
-	var version uint64
-	cmd := &cobra.Command{
+	return onChange(c, c.Dangerous(&cobra.Command{
 		Use: "skip-dead-nodes", Short: "Stop waiting for nodes that are permanently down", Args: cobra.NoArgs,
 		Long: `Let the running layout change continue without the nodes that are down. The command
 fails if a partition would lose the majority of its replicas: in that case restart
 the nodes, or abort the change.`,
 		Example: "  hangar layout skip-dead-nodes",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			version, err := changeVersion(c, cmd, version)
-			if err != nil {
-				return err
+	}), func(cmd *cobra.Command, change adminv2.AtVersion) error {
+		if err := c.Confirm(cmd, "Treat the offline nodes that block the change as dead?"); err != nil {
+			return err
+		}
+		return command.Run(c, cmd, adminclient.ClusterLayoutSkipDeadNodes(adminv2.SkipOrder{AtVersion: change}), func(p *terminal.Page, out adminv2.SkippedNodes) {
+			if len(out.AckUpdated) == 0 {
+				p.Line("No node that the change needs is down")
 			}
-			if err := c.Confirm(cmd, "Treat the offline nodes that block the change as dead?"); err != nil {
-				return err
+			for _, n := range out.AckUpdated {
+				p.Line("Node ", string(n), " is treated as dead")
 			}
-			return command.Run(c, cmd, adminclient.ClusterLayoutSkipDeadNodes(adminv2.SkipOrder{AtVersion: at(version)}), func(p *terminal.Page, out adminv2.SkippedNodes) {
-				if len(out.AckUpdated) == 0 {
-					p.Line("No node that the change needs is down")
-				}
-				for _, n := range out.AckUpdated {
-					p.Line("Node ", string(n), " is treated as dead")
-				}
-			})
-		},
-	}
-	cmd.Flags().Uint64Var(&version, "version", 0, "layout version of the running change (default: the current one)")
-	return c.Dangerous(cmd)
+		})
+	})
 }
 
 func layoutAbort(c *command.CLI) *cobra.Command {
-	var version uint64
-	cmd := &cobra.Command{
+	return onChange(c, &cobra.Command{
 		Use: "abort", Short: "Abort the running layout change", Args: cobra.NoArgs,
 		Long: `Abort the running layout change: data stays where it was, and the previous roles are
 restored. A service that has already finished moving its data keeps its new layout.`,
 		Example: "  hangar layout abort",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			version, err := changeVersion(c, cmd, version)
-			if err != nil {
-				return err
-			}
-			return command.Run(c, cmd, adminclient.AbortClusterLayoutChange(at(version)), printLayout)
-		},
-	}
-	cmd.Flags().Uint64Var(&version, "version", 0, "layout version of the running change (default: the current one)")
-	return cmd
+	}, func(cmd *cobra.Command, change adminv2.AtVersion) error {
+		return command.Run(c, cmd, adminclient.AbortClusterLayoutChange(change), printLayout)
+	})
 }

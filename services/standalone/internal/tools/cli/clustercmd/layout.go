@@ -204,9 +204,7 @@ func fetchPreview(c *command.CLI, cmd *cobra.Command, mbit float64) (a adminclie
 	if mbit > 0 {
 		query.Set("mbit", strconv.FormatFloat(mbit, 'f', -1, 64))
 	}
-	if a, err = c.Call(cmd, adminclient.PreviewClusterLayoutChanges.WithQuery(query).Request); err == nil {
-		err = a.Decode(&p)
-	}
+	a, p, err = command.FetchAnswer(c, cmd, adminclient.PreviewClusterLayoutChanges.WithQuery(query))
 	if err == nil && p.Error != "" {
 		err = errors.New(p.Error)
 	}
@@ -237,6 +235,14 @@ func showPreview(c *command.CLI, cmd *cobra.Command, mbit float64) error {
 	})
 }
 
+// printPreview prints a preview to standard error, ahead of a confirmation.
+func printPreview(cmd *cobra.Command, preview adminv2.LayoutPreview) error {
+	p := command.Warnings(cmd)
+	p.Text(strings.Join(preview.Message, "\n"))
+	p.Line()
+	return p.Flush()
+}
+
 func layoutApply(c *command.CLI) *cobra.Command {
 	var version uint64
 	var wait bool
@@ -251,10 +257,7 @@ for confirmation.`,
 				if err != nil {
 					return err
 				}
-				page := terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
-				page.Text(strings.Join(p.Message, "\n"))
-				page.Line()
-				if err := page.Flush(); err != nil {
+				if err := printPreview(cmd, p); err != nil {
 					return err
 				}
 				version = p.NewLayout.Version

@@ -205,10 +205,7 @@ func previewRemoval(c *command.CLI, cmd *cobra.Command) (version uint64, err err
 	if err != nil {
 		return 0, fmt.Errorf("%w. If too few machines would be left, add one first (hangar invite), or lower the replication factor (hangar layout config --copies)", err)
 	}
-	page := terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
-	page.Text(strings.Join(preview.Message, "\n"))
-	page.Line()
-	return preview.NewLayout.Version, page.Flush()
+	return preview.NewLayout.Version, printPreview(cmd, preview)
 }
 
 // removeLostMachine revokes a machine's access to the cluster at once, and then re-replicates the

@@ -53,8 +53,15 @@ which may be 0 or off.`,
 			if i := slices.IndexFunc(s.ZoneLimits, func(l adminv2.ZoneLimit) bool { return l.Zone == args[0] }); i >= 0 {
 				limit = s.ZoneLimits[i]
 			}
-			if err := changeLimit(&limit, args[1], hours, send, receive); err != nil {
+			rate, err := allowance.ParseRate(args[1], hours)
+			if err != nil {
 				return command.UsageError(err)
+			}
+			if !receive {
+				limit.Send = rate
+			}
+			if !send {
+				limit.Receive = rate
 			}
 			if limit.TimeZone = cmp.Or(timeZone, limit.TimeZone); limit.TimeZone == "" && len(hours) > 0 {
 				limit.TimeZone = allowance.LocalZone()
@@ -68,21 +75,6 @@ which may be 0 or off.`,
 	cmd.Flags().StringVar(&timeZone, "time-zone", "", "time zone of --hours, such as Europe/Berlin (default: this machine's)")
 	cmd.MarkFlagsMutuallyExclusive("send", "receive")
 	return cmd
-}
-
-// changeLimit sets the send rate, the receive rate, or both if neither is selected.
-func changeLimit(l *adminv2.ZoneLimit, rate string, hours []string, send, receive bool) error {
-	to, err := allowance.ParseRate(rate, hours)
-	if err != nil {
-		return err
-	}
-	if !receive {
-		l.Send = to
-	}
-	if !send {
-		l.Receive = to
-	}
-	return nil
 }
 
 // printLimits prints the bandwidth limits of the given zones, or of all zones if none is given.
