@@ -29,7 +29,7 @@ characters).`,
 		bucketAlias(c, "unalias", adminclient.RemoveBucketAlias, "Remove an alias from a bucket"),
 		bucketSet(c), bucketRewind(c), bucketClone(c), bucketWebsite(c), bucketQuotas(c), bucketInspect(c), bucketCleanup(c),
 	)
-	return cmd
+	return c.CompleteFirstArg(cmd, "BUCKET", command.BucketNames)
 }
 
 func bucketCreate(c *command.CLI) *cobra.Command {
@@ -97,8 +97,7 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 func bucketShow(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "info BUCKET", Short: "Show a bucket's size, settings and access keys", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket info photos\n  hangar bucket info 5f3c",
+		Example: "  hangar bucket info photos\n  hangar bucket info 5f3c",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, _ []string) error {
 			return command.Run(c, cmd, adminclient.GetBucketInfo.With("id", string(b.ID)).WithAccess(), printBucket)
 		}),
@@ -180,8 +179,7 @@ func share(have, limit int64) string {
 func bucketDelete(c *command.CLI) *cobra.Command {
 	return c.Dangerous(&cobra.Command{
 		Use: "delete BUCKET", Short: "Delete an empty bucket", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket delete photos\n  hangar bucket delete photos --yes",
+		Example: "  hangar bucket delete photos\n  hangar bucket delete photos --yes",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the bucket %s and all its names?", args[0])); err != nil {
 				return err
@@ -224,9 +222,8 @@ func bucketAlias(c *command.CLI, use string, op func(adminv2.AliasChange) bucket
 	var local string
 	cmd := &cobra.Command{
 		Use: use + " BUCKET NAME", Short: short, Args: cobra.ExactArgs(2),
-		Long:              short + ". A local alias is visible to one access key only.",
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, nil),
-		Example:           fmt.Sprintf("  hangar bucket %[1]s photos pictures\n  hangar bucket %[1]s photos mine --local phone", use),
+		Long:    short + ". A local alias is visible to one access key only.",
+		Example: fmt.Sprintf("  hangar bucket %[1]s photos pictures\n  hangar bucket %[1]s photos mine --local phone", use),
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			in := adminv2.AliasChange{BucketID: string(b.ID), GlobalAlias: &args[1]}
 			if local != "" {

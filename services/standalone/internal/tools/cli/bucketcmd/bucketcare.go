@@ -19,8 +19,7 @@ func bucketWebsite(c *command.CLI) *cobra.Command {
 	var index, errorDocument string
 	cmd := &cobra.Command{
 		Use: "website BUCKET", Short: "Turn the website of a bucket on or off", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket website blog --allow --index-document index.html --error-document 404.html\n  hangar bucket website blog --deny",
+		Example: "  hangar bucket website blog --allow --index-document index.html --error-document 404.html\n  hangar bucket website blog --deny",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			site := adminv2.WebsiteAccess{Enabled: &allow}
 			if allow {
@@ -67,8 +66,7 @@ func bucketQuotas(c *command.CLI) *cobra.Command {
 		Use: "set-quotas BUCKET", Short: "Set the quotas of a bucket", Args: cobra.ExactArgs(1),
 		Long: `Limit the size and the number of objects of a bucket. A quota that you do not pass
 stays unchanged.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket set-quotas photos --max-size 10GiB --max-objects 100000\n  hangar bucket set-quotas photos --max-size none",
+		Example: "  hangar bucket set-quotas photos --max-size 10GiB --max-objects 100000\n  hangar bucket set-quotas photos --max-size none",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, _ []string) (err error) {
 			q := adminv2.QuotaUpdate(b.Quotas) // the API sets both at once
 			if size != "" {
@@ -95,8 +93,7 @@ stays unchanged.`,
 func bucketInspect(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "inspect-object BUCKET KEY", Short: "Show how an object is stored", Args: cobra.ExactArgs(2),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, nil),
-		Example:           "  hangar bucket inspect-object photos holidays/1.jpg",
+		Example: "  hangar bucket inspect-object photos holidays/1.jpg",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			return command.Run(c, cmd, adminclient.InspectObject.With("bucketId", string(b.ID)).With("key", args[1]), printVersions)
 		}),
@@ -149,8 +146,7 @@ func bucketCleanup(c *command.CLI) *cobra.Command {
 	var older string
 	cmd := &cobra.Command{
 		Use: "cleanup-incomplete-uploads BUCKET", Short: "Delete unfinished multipart uploads", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket cleanup-incomplete-uploads photos --older-than 1d",
+		Example: "  hangar bucket cleanup-incomplete-uploads photos --older-than 1d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := terminal.ParseDuration(older)
 			if err != nil {

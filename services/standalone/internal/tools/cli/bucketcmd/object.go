@@ -24,7 +24,7 @@ hangar bucket set BUCKET --versioning on`,
 		Example: "  hangar object deleted photos\n  hangar object restore photos 2026/\n  hangar object versions photos 2026/cat.jpg",
 	}
 	cmd.AddCommand(objectDeleted(c), objectRestore(c), objectVersionList(c), objectLost(c))
-	return cmd
+	return c.CompleteFirstArg(cmd, "BUCKET", command.BucketNames)
 }
 
 // deletedPages runs the callback for each page of deleted objects.
@@ -51,8 +51,7 @@ func prefixOf(args []string) string { return strings.Join(args[1:], "") }
 func objectDeleted(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "deleted BUCKET [PREFIX]", Short: "List deleted objects that can be restored", Args: cobra.RangeArgs(1, 2),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar object deleted photos\n  hangar object deleted photos 2026/",
+		Example: "  hangar object deleted photos\n  hangar object deleted photos 2026/",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			all := adminv2.DeletedObjects{}
 			err := deletedPages(c, cmd, args[0], prefixOf(args), func(page adminv2.DeletedObjects) error {
@@ -81,8 +80,7 @@ func objectRestore(c *command.CLI) *cobra.Command {
 		Long: `Restore the last version of a deleted object. If KEY ends with a slash, or no object
 has that key, restore all deleted objects whose key begins with it; "" selects the
 whole bucket. Existing objects are not changed.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar object restore photos 2026/cat.jpg\n  hangar object restore photos \"\" --deleted-within 2h",
+		Example: "  hangar object restore photos 2026/cat.jpg\n  hangar object restore photos \"\" --deleted-within 2h",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) (err error) {
 			exact := !isPrefix && args[1] != "" && !strings.HasSuffix(args[1], "/")
 			if exact {
@@ -129,8 +127,7 @@ func objectVersionList(c *command.CLI) *cobra.Command {
 		Long: `List the versions of an object, newest first. To restore one, copy it over the
 object with any S3 client:
 aws s3api copy-object --bucket B --key K --copy-source "B/K?versionId=ID"`,
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar object versions photos 2026/cat.jpg",
+		Example: "  hangar object versions photos 2026/cat.jpg",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			return command.Run(c, cmd, adminclient.ListObjectVersions.With("bucketId", string(b.ID)).With("key", args[1]), func(p *terminal.Page, page adminv2.Versions) {
 				t := terminal.NewTable("MODIFIED", "SIZE", "VERSION", "")

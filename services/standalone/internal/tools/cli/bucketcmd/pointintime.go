@@ -47,9 +47,8 @@ func bucketRewind(c *command.CLI) *cobra.Command {
 counts and asks first. It only adds versions and delete markers, so another rewind
 undoes it, and it is safe to interrupt and repeat. Objects that clients write
 meanwhile are kept, and so are objects whose history is incomplete for that time.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket rewind photos --to 2h\n  hangar bucket rewind photos --to 2027-01-31T12:00:00Z --prefix 2026/ --yes",
-		RunE:              func(cmd *cobra.Command, args []string) error { return rewind(c, cmd, args[0], in) },
+		Example: "  hangar bucket rewind photos --to 2h\n  hangar bucket rewind photos --to 2027-01-31T12:00:00Z --prefix 2026/ --yes",
+		RunE:    func(cmd *cobra.Command, args []string) error { return rewind(c, cmd, args[0], in) },
 	})
 	f := cmd.Flags()
 	f.Var(pastTime{&in.To}, "to", "a time (local unless it has a zone), or a duration before now such as 2h")
@@ -117,8 +116,7 @@ func bucketClone(c *command.CLI) *cobra.Command {
 were at an earlier time. The buckets share blocks on disk, but are independent.
 Old versions, locks, ACLs, permissions and K2V items are not copied, and of the
 settings only default encryption is. Repeat the command to resume it.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames, nil),
-		Example:           "  hangar bucket clone photos test\n  hangar bucket clone photos yesterday --at 1d",
+		Example: "  hangar bucket clone photos test\n  hangar bucket clone photos yesterday --at 1d",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			in.BucketID, in.Name = b.ID, args[1]
 			request := func(after string) (adminv2.PointInTimePage, error) {

@@ -117,8 +117,7 @@ func bucketSet(c *command.CLI) *cobra.Command {
 		Use: "set BUCKET", Short: "Change settings of a bucket", Args: cobra.ExactArgs(1),
 		Long: `Change settings of a bucket. Settings that you do not pass stay unchanged. --setting
 takes any setting in the format of the Admin API; see hangar bucket info --json.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
-		Example:           "  hangar bucket set photos --history 30d\n  hangar bucket set photos --public\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
+		Example: "  hangar bucket set photos --history 30d\n  hangar bucket set photos --public\n  hangar bucket set photos --tag team=maps --tag stage=test\n  hangar bucket set backups --lock 30d\n  hangar bucket set photos --setting 'cors=null'",
 	}
 	typed, flags := make([][]string, len(settingFlags)), []string{"setting", "history", "public", "private"}
 	for i, f := range settingFlags {

@@ -36,7 +36,7 @@ func workerCommand(c *command.CLI) *cobra.Command {
 		Example: "  hangar worker list --busy\n  hangar worker get scrub-tranquility\n  hangar worker set scrub-tranquility 2",
 	}
 	cmd.AddCommand(workerList(c), workerShow(c), workerGet(c), workerSet(c))
-	return cmd
+	return c.CompleteFirstArg(cmd, "VARIABLE", variableNames)
 }
 
 func workerList(c *command.CLI) *cobra.Command {
@@ -144,8 +144,7 @@ func printWorker(p *terminal.Page, m adminv2.PerNode[adminv2.WorkerInfo]) {
 func workerGet(c *command.CLI) *cobra.Command {
 	return onNodes(c, &cobra.Command{
 		Use: "get [VARIABLE]", Short: "Show the run-time variables of nodes", Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, variableNames),
-		Example:           "  hangar worker get\n  hangar worker get scrub-tranquility --node 8f3a",
+		Example: "  hangar worker get\n  hangar worker get scrub-tranquility --node 8f3a",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var in adminv2.WhichVariable
 			if len(args) > 0 {
@@ -171,8 +170,7 @@ func workerSet(c *command.CLI) *cobra.Command {
 throttles a worker: it sleeps that many times as long as it works, or adapts to the
 load with adaptive. NAME-interval is the approximate time between automatic runs,
 such as 7d, or off.`,
-		Example:           "  hangar worker set scrub-tranquility 2\n  hangar worker set scrub-tranquility 10 --node 8f3a\n  hangar worker set repair-tables-interval 7d",
-		ValidArgsFunction: c.CompleteArgs(false, variableNames, nil),
+		Example: "  hangar worker set scrub-tranquility 2\n  hangar worker set scrub-tranquility 10 --node 8f3a\n  hangar worker set repair-tables-interval 7d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return callNodes(c, cmd, adminclient.SetWorkerVariable(adminv2.VariableChange{Variable: &args[0], Value: &args[1]}), done[adminv2.Variable](args[0]+" is "+args[1]))
 		},

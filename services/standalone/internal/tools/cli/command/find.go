@@ -192,6 +192,18 @@ func (c *CLI) CompleteArgs(more bool, lists ...Completer) cobra.CompletionFunc {
 	}
 }
 
+// CompleteFirstArg completes the first argument of each subcommand whose usage line names it with
+// the given placeholder, such as BUCKET. A subcommand's own completion takes precedence.
+func (c *CLI) CompleteFirstArg(parent *cobra.Command, placeholder string, list Completer) *cobra.Command {
+	for _, cmd := range parent.Commands() {
+		usage := strings.Fields(cmd.Use)
+		if cmd.ValidArgsFunction == nil && len(usage) > 1 && strings.Trim(usage[1], "[]") == placeholder {
+			cmd.ValidArgsFunction = c.CompleteArgs(false, list)
+		}
+	}
+	return parent
+}
+
 // CompleteFlag completes the value of a flag.
 func (c *CLI) CompleteFlag(cmd *cobra.Command, flag string, list Completer) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, c.offer(list)); err != nil {

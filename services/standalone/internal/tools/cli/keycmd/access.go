@@ -17,8 +17,7 @@ import (
 func keySwitch(c *command.CLI, use, short string, disabled bool) *cobra.Command {
 	return &cobra.Command{
 		Use: use + " KEY", Short: short, Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		Example:           "  hangar key " + use + " phone",
+		Example: "  hangar key " + use + " phone",
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, _ []string) error {
 			k, err := command.Fetch(c, cmd, adminclient.UpdateKey(adminv2.KeyChange{Disabled: &disabled}).With("id", id).WithAccess())
 			if err != nil {

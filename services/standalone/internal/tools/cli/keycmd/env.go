@@ -22,8 +22,7 @@ func keyEnv(c *command.CLI) *cobra.Command {
 		Use: "env KEY", Short: "Print a key as environment variables for S3 clients", Args: cobra.ExactArgs(1),
 		Long: `Print shell commands that export a key and its secret as the environment variables
 that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
-		Example:           "  hangar key env phone",
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
+		Example: "  hangar key env phone",
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, _ []string) error {
 			k, err := command.Fetch(c, cmd, adminclient.GetKeyInfo.With("id", id).With("showSecretKey", "true"))
 			if err != nil {

@@ -23,7 +23,7 @@ func keyCommand(c *command.CLI) *cobra.Command {
 		keySwitch(c, "disable", "Refuse all requests of a key until it is enabled", true), keySwitch(c, "enable", "Enable a disabled key", false),
 		keyPermission(c, "allow", "Grant a key a global permission"),
 		keyPermission(c, "deny", "Revoke a global permission of a key"), keyDelete(c))
-	return cmd
+	return c.CompleteFirstArg(cmd, "KEY", command.KeyNames)
 }
 
 func keyCreate(c *command.CLI) *cobra.Command {
@@ -86,8 +86,7 @@ func keyShow(c *command.CLI) *cobra.Command {
 	var secret bool
 	cmd := &cobra.Command{
 		Use: "info KEY", Short: "Show a key and the buckets it may use", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		Example:           "  hangar key info phone\n  hangar key info phone --show-secret",
+		Example: "  hangar key info phone\n  hangar key info phone --show-secret",
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, _ []string) error {
 			info := adminclient.GetKeyInfo.With("id", id).WithAccess()
 			if secret {
@@ -112,8 +111,7 @@ func updateKey(c *command.CLI, cmd *cobra.Command, word string, in adminv2.KeyCh
 func keyRename(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "rename KEY NAME", Short: "Rename a key", Args: cobra.ExactArgs(2),
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames, nil),
-		Example:           "  hangar key rename phone old-phone",
+		Example: "  hangar key rename phone old-phone",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return updateKey(c, cmd, args[0], adminv2.KeyChange{Name: &args[1]})
 		},
@@ -125,8 +123,7 @@ func keySet(c *command.CLI) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use: "set KEY", Short: "Change the name or the expiry of a key", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		Example:           "  hangar key set phone --expires-in 30d\n  hangar key set phone --name old-phone --never-expires",
+		Example: "  hangar key set phone --expires-in 30d\n  hangar key set phone --name old-phone --never-expires",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := adminv2.KeyChange{NeverExpires: e.never}
 			if name != "" {
@@ -149,9 +146,8 @@ func keyPermission(c *command.CLI, use, short string) *cobra.Command {
 	var create bool
 	cmd := &cobra.Command{
 		Use: use + " KEY", Short: short, Args: cobra.ExactArgs(1),
-		Long:              short + ". Access to a bucket is\ngranted with hangar bucket allow and revoked with hangar bucket deny.",
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		Example:           "  hangar key " + use + " backup --create-bucket",
+		Long:    short + ". Access to a bucket is\ngranted with hangar bucket allow and revoked with hangar bucket deny.",
+		Example: "  hangar key " + use + " backup --create-bucket",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			change := &adminv2.KeyPermChange{CreateBucket: create}
 			if use == "deny" {
@@ -168,8 +164,7 @@ func keyPermission(c *command.CLI, use, short string) *cobra.Command {
 func keyDelete(c *command.CLI) *cobra.Command {
 	return c.Dangerous(&cobra.Command{
 		Use: "delete KEY", Short: "Delete a key; clients using it are refused at once", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		Example:           "  hangar key delete phone\n  hangar key delete GK0123456789abcdef01234567 --yes",
+		Example: "  hangar key delete phone\n  hangar key delete GK0123456789abcdef01234567 --yes",
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) error {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the key %s, so that clients using it are refused?", args[0])); err != nil {
 				return err
@@ -230,8 +225,7 @@ a week, or for the time given by --keep, so that clients can switch without
 downtime. The key keeps its id and its permissions. Temporary credentials expire
 with the secret that they were issued for. If the secret has leaked, revoke it at
 once with --keep 0.`,
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
-		Example:           "  hangar key renew phone\n  hangar key renew phone --keep 1d\n  hangar key renew phone --finish",
+		Example: "  hangar key renew phone\n  hangar key renew phone --keep 1d\n  hangar key renew phone --finish",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := quantity.Span(keep)
 			if err != nil {

@@ -94,8 +94,7 @@ func keyPolicy(c *command.CLI) *cobra.Command {
 		Long: `Show the policy of a key, or set it from FILE, or from standard input for -. The
 policy adds to the key's bucket permissions (hangar bucket allow), and its Deny
 statements override them.`,
-		Example:           "  hangar key policy app\n  hangar key policy app app-policy.json\n  hangar key policy app --remove",
-		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames),
+		Example: "  hangar key policy app\n  hangar key policy app app-policy.json\n  hangar key policy app --remove",
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) (err error) {
 			if len(args) == 1 && !remove {
 				return showPolicy(c, cmd, id)

@@ -24,7 +24,7 @@ its id, a prefix of its id, or its name if that is unique.`,
 		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token list",
 	}
 	cmd.AddCommand(tokenCreate(c), tokenList(c), tokenShow(c), tokenCurrent(c), tokenRename(c), tokenSet(c), tokenDelete(c))
-	return cmd
+	return c.CompleteFirstArg(cmd, "TOKEN", tokenNames)
 }
 
 func tokenCreate(c *command.CLI) *cobra.Command {
@@ -102,8 +102,7 @@ func printNewToken(p *terminal.Page, k adminv2.NewToken) {
 func tokenShow(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "info TOKEN", Short: "Show a token, without its secret", Args: cobra.ExactArgs(1),
-		Example:           "  hangar admin-token info monitoring",
-		ValidArgsFunction: c.CompleteArgs(false, tokenNames, nil),
+		Example: "  hangar admin-token info monitoring",
 		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, _ []string) error {
 			return command.Run(c, cmd, adminclient.GetAdminTokenInfo.With("id", id), printToken)
 		}),
@@ -121,8 +120,7 @@ func tokenCurrent(c *command.CLI) *cobra.Command {
 func tokenRename(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "rename TOKEN NAME", Short: "Rename a token", Args: cobra.ExactArgs(2),
-		Example:           "  hangar admin-token rename monitoring prometheus",
-		ValidArgsFunction: c.CompleteArgs(false, tokenNames, nil),
+		Example: "  hangar admin-token rename monitoring prometheus",
 		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, args []string) error {
 			return command.Run(c, cmd, adminclient.UpdateAdminToken(adminv2.TokenChange{Name: &args[1]}).With("id", id), printToken)
 		}),
@@ -135,8 +133,7 @@ func tokenSet(c *command.CLI) *cobra.Command {
 	var e expiry
 	cmd := &cobra.Command{
 		Use: "set TOKEN", Short: "Change the scope, name or expiry of a token", Args: cobra.ExactArgs(1),
-		Example:           "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
-		ValidArgsFunction: c.CompleteArgs(false, tokenNames, nil),
+		Example: "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
 		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, _ []string) error {
 			in := adminv2.TokenChange{NeverExpires: e.never}
 			if name != "" {
@@ -163,8 +160,7 @@ func tokenSet(c *command.CLI) *cobra.Command {
 func tokenDelete(c *command.CLI) *cobra.Command {
 	return c.Dangerous(&cobra.Command{
 		Use: "delete TOKEN", Short: "Delete a token; clients using the token are refused at once", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, tokenNames),
-		Example:           "  hangar admin-token delete monitoring --yes",
+		Example: "  hangar admin-token delete monitoring --yes",
 		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, args []string) error {
 			if err := c.Confirm(cmd, fmt.Sprintf("Delete the admin token %s, so that it is refused?", args[0])); err != nil {
 				return err

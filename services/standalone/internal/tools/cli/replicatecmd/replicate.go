@@ -26,7 +26,7 @@ func Command(c *command.CLI) *cobra.Command {
 		Example: "  hangar replicate add photos https://s3.example.org/photos\n  hangar replicate status",
 	}
 	cmd.AddCommand(replicateAdd(c), replicateList(c), replicateStatus(c), replicateCompare(c), replicateFetch(c), replicateLimit(c), replicateRemove(c))
-	return cmd
+	return c.CompleteFirstArg(cmd, "BUCKET", command.BucketNames)
 }
 
 // sendLimit holds the flags of a bandwidth limit.
@@ -70,7 +70,6 @@ func replicateAdd(c *command.CLI) *cobra.Command {
 	n := &newTarget{}
 	cmd := &cobra.Command{
 		Use: "add BUCKET URL", Short: "Replicate a bucket's existing and new objects to another store", Args: cobra.ExactArgs(2),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Long: `Replicate a bucket to the existing bucket at URL: first the existing objects, then
 each change. Credentials for the target are read from AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY. If both buckets have versioning, all versions and delete
@@ -206,7 +205,7 @@ func findTarget(c *command.CLI, cmd *cobra.Command, args []string) (t adminv2.Re
 func replicateList(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list [BUCKET]", Short: "List the replication targets and their rules", Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames), Example: "  hangar replicate list",
+		Example: "  hangar replicate list",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			of, err := bucketQuery(c, cmd, args)
 			if err != nil {
@@ -261,7 +260,6 @@ func replicateLimit(c *command.CLI) *cobra.Command {
 	var limit sendLimit
 	cmd := &cobra.Command{
 		Use: "limit BUCKET [TARGET] RATE", Short: "Limit the bandwidth of replication to a target", Args: cobra.RangeArgs(2, 3),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Long: `Limit the bandwidth of replication to a target. RATE is a value such as 5Mbit, 2MB/s
 or off. --hours sets another rate for some hours of the day, which may be 0 or off.`,
 		Example: "  hangar replicate limit photos 5Mbit --hours 01-06=40Mbit\n  hangar replicate limit photos parents off",
@@ -287,7 +285,7 @@ or off. --hours sets another rate for some hours of the day, which may be 0 or o
 func replicateRemove(c *command.CLI) *cobra.Command {
 	return c.Dangerous(&cobra.Command{
 		Use: "remove BUCKET [TARGET]", Short: "Stop replicating to a target; existing copies are kept", Args: cobra.RangeArgs(1, 2),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames), Example: "  hangar replicate remove photos",
+		Example: "  hangar replicate remove photos",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			t, of, err := findTarget(c, cmd, args)
 			if err != nil {

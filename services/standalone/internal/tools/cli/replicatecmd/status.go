@@ -25,7 +25,7 @@ import (
 func replicateStatus(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "status [BUCKET]", Short: "Show the replication lag of each target, and the changes that failed", Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames), Example: "  hangar replicate status\n  hangar replicate status photos --json",
+		Example: "  hangar replicate status\n  hangar replicate status photos --json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			of, err := bucketQuery(c, cmd, args)
 			if err != nil {
@@ -153,7 +153,6 @@ func replicateCompare(c *command.CLI) *cobra.Command {
 	var background, force bool
 	cmd := &cobra.Command{
 		Use: "compare BUCKET [TARGET]", Short: "Compare a target with its bucket, and send the missing changes", Args: cobra.RangeArgs(1, 2),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Long: `Compare the versions, delete markers, tags, retention and legal holds of both
 buckets, and send the ones that the target lacks. Versions that only the target has
 are kept. The comparison continues if you interrupt the command. The command fails
@@ -176,7 +175,6 @@ func replicateFetch(c *command.CLI) *cobra.Command {
 	var background bool
 	cmd := &cobra.Command{
 		Use: "fetch BUCKET [TARGET]", Short: "After a restore, copy the newer data of a target back into its bucket", Args: cobra.RangeArgs(1, 2),
-		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
 		Long: `Copy back the versions, tags, retention and legal holds that a target received after
 the backup from which the bucket was restored. Versions keep their ids and times. In
 a bucket without versioning, the newer object replaces the restored one. Fetching

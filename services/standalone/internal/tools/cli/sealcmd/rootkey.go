@@ -52,9 +52,7 @@ func keyService() (c keyservice.Config, err error) {
 	return c, err
 }
 
-func anyFile(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return nil, cobra.ShellCompDirectiveDefault
-}
+var anyFile = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
 
 func newRootCommand() *cobra.Command {
 	var by wrapFlags

@@ -44,7 +44,6 @@ func sealStatusView(c *command.CLI, use, short, example string, print func(*term
 func sealKeyAction(c *command.CLI, action, short, done string) *cobra.Command {
 	return &cobra.Command{
 		Use: action + " NAME", Short: short, Example: "  hangar seal key " + action + " payroll", Args: cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return command.Report(c, cmd, adminclient.ChangeSealKey(adminv2.SealKeyChange{Action: action, Key: args[0]}), fmt.Sprintf(done, args[0]))
 		},
