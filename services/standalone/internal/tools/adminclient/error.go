@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"hangar.example/hangar.git/shared/wire/certificate"
 	"hangar.example/hangar.git/shared/wire/neterr"
@@ -41,6 +42,12 @@ func (e *Error) Refused() bool {
 
 // Missing says that what the operation is about does not exist.
 func (e *Error) Missing() bool { return e.Status == http.StatusNotFound }
+
+// HasStatus reports whether err is an *Error with one of the given HTTP statuses.
+func HasStatus(err error, statuses ...int) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && slices.Contains(statuses, e.Status)
+}
 
 // failure reads an error answer.
 func failure(op string, status int, body []byte) *Error {

@@ -105,7 +105,7 @@ func (r *Runner) step(ctx context.Context) (time.Time, error) {
 		return due, err
 	}
 	s.Holder, s.Renewed, s.Next = r.Self, began, cmp.Or(s.Next, began)
-	if err := s.save(ctx, r.API); isConflict(err) {
+	if err := s.save(ctx, r.API); adminclient.HasStatus(err, http.StatusConflict) {
 		return began, nil
 	} else if err != nil {
 		return began, err
@@ -179,9 +179,4 @@ func update(ctx context.Context, api *adminclient.Client, change func(*schedule)
 	}
 	change(&s)
 	return s.save(ctx, api)
-}
-
-func isConflict(err error) bool {
-	e, ok := errors.AsType[*adminclient.Error](err)
-	return ok && e.Status == http.StatusConflict
 }

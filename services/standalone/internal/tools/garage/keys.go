@@ -57,7 +57,7 @@ func (g *Import) importKey(ctx context.Context, id string, record recorder) erro
 	if g.Hangar.Keys[id] == nil {
 		in := adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: *want.SecretAccessKey, Name: &want.Name, UnlessDeleted: !g.Overwrite}
 		err := adminclient.ImportKey(in).Send(ctx, g.Hangar.API)
-		if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Status == http.StatusConflict {
+		if adminclient.HasStatus(err, http.StatusConflict) {
 			return conflictError("the key was deleted in Hangar: --overwrite imports it again")
 		} else if err != nil {
 			return err

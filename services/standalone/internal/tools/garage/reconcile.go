@@ -33,8 +33,7 @@ type conflictError string
 func (e conflictError) Error() string { return string(e) }
 
 func outcomeOf(err error) ledger.Outcome {
-	_, conflict := errors.AsType[conflictError](err)
-	if e, ok := errors.AsType[*adminclient.Error](err); conflict || ok && (e.Status == http.StatusBadRequest || e.Status == http.StatusConflict) {
+	if _, conflict := errors.AsType[conflictError](err); conflict || adminclient.HasStatus(err, http.StatusBadRequest, http.StatusConflict) {
 		return migrate.SettingMissing
 	}
 	return migrate.SettingUnread

@@ -1,7 +1,6 @@
 package bucketcmd
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -85,7 +84,7 @@ whole bucket. Existing objects are not changed.`,
 			exact := !isPrefix && args[1] != "" && !strings.HasSuffix(args[1], "/")
 			if exact {
 				_, err := c.Call(cmd, adminclient.ListObjectVersions.With("bucketId", string(b.ID)).With("key", args[1]).Request)
-				if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusForbidden) {
+				if adminclient.HasStatus(err, http.StatusNotFound, http.StatusForbidden) {
 					exact = false // a token may be limited to listing and restoring deleted objects
 				} else if err != nil {
 					return err

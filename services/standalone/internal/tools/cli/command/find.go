@@ -2,8 +2,8 @@ package command
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -28,10 +28,10 @@ func isHex(s string) bool {
 	return s != "" && strings.Trim(s, "0123456789abcdef") == ""
 }
 
-// named is a thing with an id and names.
+// named is the id of a resource, and its name if resources of that kind have one.
 type named struct {
-	id    string
-	names []string
+	id   string
+	name *string
 }
 
 // pick finds what a person means by word among all things of a kind: an id, a
@@ -42,10 +42,8 @@ func pick(all []named, word string, least int, kind, see string) (string, error)
 		if n.id == word {
 			return n.id, nil
 		}
-		for _, name := range n.names {
-			if name == word {
-				byName = append(byName, n.id)
-			}
+		if n.name != nil && *n.name == word {
+			byName = append(byName, n.id)
 		}
 		if len(word) >= least && strings.HasPrefix(strings.ToLower(n.id), strings.ToLower(word)) {
 			byPrefix = append(byPrefix, n.id)
@@ -98,7 +96,7 @@ func (c *CLI) FindBucket(cmd *cobra.Command, word string) (adminv2.BucketInfo, e
 		first, second = second, first // an id always wins
 	}
 	b, err := Fetch(c, cmd, adminclient.GetBucketInfo.With(first, word))
-	if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Missing() || e.Status == 400) && isHex(word) && len(word) >= leastID {
+	if adminclient.HasStatus(err, http.StatusNotFound, http.StatusBadRequest) && isHex(word) && len(word) >= leastID {
 		if len(word) != fullID {
 			if word, err = c.bucketByPrefix(cmd, word); err != nil {
 				return b, err
@@ -106,7 +104,7 @@ func (c *CLI) FindBucket(cmd *cobra.Command, word string) (adminv2.BucketInfo, e
 		}
 		b, err = Fetch(c, cmd, adminclient.GetBucketInfo.With(second, word))
 	}
-	if e, ok := errors.AsType[*adminclient.Error](err); ok && e.Missing() {
+	if adminclient.HasStatus(err, http.StatusNotFound) {
 		err = MissingError("there is no bucket %q: see hangar bucket list", word)
 	}
 	return b, err
@@ -135,7 +133,7 @@ func (c *CLI) FindKey(cmd *cobra.Command, word string) (string, error) {
 	}
 	var all []named
 	for _, k := range list {
-		all = append(all, named{k.ID, []string{k.Name}})
+		all = append(all, named{k.ID, &k.Name})
 	}
 	return pick(all, word, leastID, "key", "hangar key list")
 }
@@ -149,7 +147,7 @@ func (c *CLI) FindAdminToken(cmd *cobra.Command, word string) (string, error) {
 	var all []named
 	for _, t := range list {
 		if t.ID != nil {
-			all = append(all, named{*t.ID, []string{t.Name}})
+			all = append(all, named{*t.ID, &t.Name})
 		}
 	}
 	return pick(all, word, leastID, "admin token", "hangar admin-token list")

@@ -205,10 +205,8 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 		defer done()
 		return adminclient.DeleteKey.With("id", id).Send(ctx, api)
 	}
-	if err := end(); err != nil { // delete the key that a killed run has left
-		if missing, ok := errors.AsType[*adminclient.Error](err); !ok || !missing.Missing() {
-			return s, nil, err
-		}
+	if err := end(); err != nil && !adminclient.HasStatus(err, http.StatusNotFound) { // delete the key that a killed run has left
+		return s, nil, err
 	}
 	if _, err := c.Call(cmd, adminclient.ImportKey(adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: secret, Name: new("hangar import")}).Request); err != nil {
 		return s, nil, err
@@ -312,7 +310,7 @@ func throttle[T any](pause time.Duration, show func(T)) func(T) {
 // only if the parameter `needed` is true.
 func grantBucket(c *command.CLI, cmd *cobra.Command, key, name string, needed bool) error {
 	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", name))
-	if missing, ok := errors.AsType[*adminclient.Error](err); ok && missing.Missing() && !needed {
+	if adminclient.HasStatus(err, http.StatusNotFound) && !needed {
 		return nil // the import creates the bucket
 	}
 	if err != nil {

@@ -55,11 +55,11 @@ func (f *prefixGrant) addPolicy(c *command.CLI, cmd *cobra.Command, in *adminv2.
 	// The policy names the bucket by id, because another bucket may get the name later. If the token
 	// may create keys but not read bucket information, the policy uses the name instead.
 	b, err := command.Fetch(c, cmd, adminclient.GetBucketInfo.With("globalAlias", f.bucket))
-	if e, ok := errors.AsType[*adminclient.Error](err); ok && (e.Missing() || e.Status == http.StatusBadRequest) {
+	if adminclient.HasStatus(err, http.StatusNotFound, http.StatusBadRequest) {
 		return command.MissingError("there is no bucket with the name %q: see hangar bucket list", f.bucket)
 	} else if err == nil {
 		f.bucket = command.FullID(b.ID)
-	} else if !ok || e.Status != http.StatusForbidden {
+	} else if !adminclient.HasStatus(err, http.StatusForbidden) {
 		return err
 	}
 	in.Policy, err = json.Marshal(policy.Folder{Part: policy.Part{Bucket: f.bucket, Prefix: f.prefix}, Read: f.read, Write: f.write}.Policy())
