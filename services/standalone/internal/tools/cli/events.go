@@ -30,9 +30,7 @@ queued for each target, and why. HANGAR_EVENT_TARGETS defines the targets
 		Use: "test TARGET", Short: "Send a test event to a target", Args: cobra.ExactArgs(1),
 		Example: "  hangar events test orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return command.Run(c, cmd, adminclient.SendTestEvent(adminv2.TestEvent{Target: args[0]}), func(p *terminal.Page, _ adminv2.Done) {
-				p.Line(args[0], " has accepted a test event")
-			})
+			return command.Report(c, cmd, adminclient.SendTestEvent(adminv2.TestEvent{Target: args[0]}), args[0]+" has accepted a test event")
 		},
 	}
 	cmd.AddCommand(status, test, dropEventsCommand(c))

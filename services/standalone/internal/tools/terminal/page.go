@@ -129,6 +129,15 @@ func (p *Page) List(t *Table, none string) {
 	p.Table(t)
 }
 
+// Done prints the counts of a job's completed items, by reason.
+func (p *Page) Done(r ledger.Report) {
+	for _, g := range r {
+		if g.Status == ledger.Done {
+			p.Line(Count(g.Count), " ", g.Reason)
+		}
+	}
+}
+
 // Ledger prints the skipped and the failed items of a job, grouped by reason.
 func (p *Page) Ledger(r ledger.Report) {
 	for _, g := range r {

@@ -135,10 +135,6 @@ func (j *job) maintain(o backupFlags) (err error) {
 		if len(result.Ledger) == 0 {
 			p.Line("Nothing to do in ", j.repository.String())
 		}
-		for _, g := range result.Ledger {
-			if g.Status == ledger.Done {
-				p.Line(terminal.Count(g.Count), " ", g.Reason)
-			}
-		}
+		p.Done(result.Ledger)
 	})
 }

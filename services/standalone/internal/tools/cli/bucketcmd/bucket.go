@@ -76,10 +76,7 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 		slices.SortStableFunc(list, func(a, b adminv2.BucketInfo) int { return cmp.Compare(b.TotalBytes(), a.TotalBytes()) })
 		t := terminal.NewTable("NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "TOTAL", "ACCESS")
 		for _, b := range list {
-			name, keys := command.FullID(b.ID), []string{}
-			if len(b.GlobalAliases) > 0 {
-				name = b.GlobalAliases[0]
-			}
+			var keys []string
 			for _, who := range principalsOf(b) {
 				if who.Kind == adminv2.PrincipalAnonymous && b.Public != nil {
 					who.Name += " (" + b.Public.Label + ")"
@@ -88,7 +85,7 @@ func bucketSizes(c *command.CLI, cmd *cobra.Command) error {
 					keys = append(keys, who.Name)
 				}
 			}
-			t.Row(name, terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Bytes(b.NoncurrentBytes), terminal.Bytes(b.TotalBytes()), strings.Join(keys, ", "))
+			t.Row(command.BucketName(b.ID, b.GlobalAliases), terminal.Count(b.Objects), terminal.Bytes(b.Bytes), terminal.Bytes(b.NoncurrentBytes), terminal.Bytes(b.TotalBytes()), strings.Join(keys, ", "))
 		}
 		p.List(t, noBuckets)
 	})
@@ -152,12 +149,11 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 	}
 	printSettings(t, &b.Settings)
 	p.Table(t)
+	p.Line()
 	if len(principalsOf(b)) == 0 {
-		p.Line()
-		p.Line("No key has access yet. Grant it with: hangar bucket allow ", append(b.GlobalAliases, command.FullID(b.ID))[0], " KEY --read --write")
+		p.Line("No key has access yet. Grant it with: hangar bucket allow ", command.BucketName(b.ID, b.GlobalAliases), " KEY --read --write")
 		return
 	}
-	p.Line()
 	p.Table(command.AccessTable(principalsOf(b)))
 }
 

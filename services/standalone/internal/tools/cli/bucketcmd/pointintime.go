@@ -82,7 +82,7 @@ func rewind(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.Rewind
 	}
 	p := c.Page(cmd)
 	if c.JSON() {
-		p = terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
+		p = command.Warnings(cmd)
 	}
 	printOutcomes(p, title, preview)
 	if err := errors.Join(p.Flush(), c.Confirm(cmd, "Rewind "+bucket+"?")); err != nil {
@@ -163,11 +163,7 @@ func printOutcomes(p *terminal.Page, title string, result adminv2.PointInTimePag
 	if len(result.Outcomes) == 0 {
 		p.Line("No objects.")
 	}
-	for _, g := range result.Outcomes {
-		if g.Status == ledger.Done {
-			p.Line(terminal.Count(g.Count), " ", g.Reason)
-		}
-	}
+	p.Done(result.Outcomes)
 	p.Ledger(result.Outcomes)
 	if !result.IncompleteBefore.IsZero() {
 		p.Line(terminal.Warn("The history is incomplete before "+localTime(result.IncompleteBefore)), ": objects that were overwritten or deleted earlier may be missing.")

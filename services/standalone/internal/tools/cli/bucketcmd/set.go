@@ -205,23 +205,19 @@ func printSettings(t *terminal.Table, all *setting.Settings) {
 	if all.Versioning == setting.Enabled {
 		t.Row("History", historyText(all.Lifecycle))
 	}
-	shownElsewhere := []string{"maxBytes", "maxObjects", "website", "cors", "lifecycle"}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		if slices.Contains(shownElsewhere, name) {
+		switch name {
+		case "maxBytes", "maxObjects", "website", "cors", "lifecycle":
 			continue
-		}
-		var tags []setting.Tag
-		if name == "tags" && json.Unmarshal(settings[name], &tags) == nil {
-			for _, tag := range tags {
+		case "tags":
+			for _, tag := range all.Tags {
 				t.Row("Tag", tag.Key+"="+tag.Value)
 			}
 			continue
-		}
-		if name == "objectLock" {
+		case "objectLock":
 			t.Row("Object Lock", lockText(settings[name]))
 			continue
-		}
-		if name == "policy" {
+		case "policy":
 			var policy struct{ Document json.RawMessage }
 			if json.Unmarshal(settings[name], &policy) == nil && len(policy.Document) > 0 {
 				settings[name] = policy.Document

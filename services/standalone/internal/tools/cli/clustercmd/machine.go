@@ -211,7 +211,7 @@ func previewRemoval(c *command.CLI, cmd *cobra.Command) (version uint64, err err
 // removeLostMachine revokes a machine's access to the cluster at once, and then re-replicates the
 // machine's data if enough machines remain.
 func removeLostMachine(c *command.CLI, cmd *cobra.Command, m adminv2.Machine, giveUp bool) error {
-	page := terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
+	page := command.Warnings(cmd)
 	switch {
 	case m.OnlyCopies > 0 && giveUp:
 		page.Line(fmt.Sprintf("%d of %d partitions of %s have no other replica: they are lost.", m.OnlyCopies, m.Partitions, m.Name))

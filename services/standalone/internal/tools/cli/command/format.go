@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ func ShortID[ID ~string](id ID) string { return string(id[:min(len(id), 16)]) }
 // FullID returns an id without the zeros that pad it to the length of Garage's ids.
 func FullID[ID ~string](id ID) string { return string(id[:min(len(id), fullID)]) }
 
+// BucketName returns the first global alias of a bucket, or else its id.
+func BucketName(id adminv2.BucketID, aliases []string) string { return append(aliases, FullID(id))[0] }
+
 // rightsText lists the permissions that are set, such as "read+write".
 func rightsText(p adminv2.BucketPerm) string {
 	var s []string
@@ -30,10 +34,7 @@ func rightsText(p adminv2.BucketPerm) string {
 			s = append(s, x.name)
 		}
 	}
-	if s == nil {
-		return "none"
-	}
-	return strings.Join(s, "+")
+	return cmp.Or(strings.Join(s, "+"), "none")
 }
 
 // AccessText describes a key's access to a bucket. The arguments are the key's bucket permissions,

@@ -28,14 +28,10 @@ import (
 func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.Store, whole bool) (err error) {
 	p := c.Page(cmd)
 	if c.JSON() { // keep standard output for the JSON array of buckets
-		p = terminal.NewPage(cmd.ErrOrStderr(), false, time.Now())
+		p = command.Warnings(cmd)
 	}
 	defer func() {
-		for _, g := range m.rest.Report() {
-			if g.Status == ledger.Done {
-				p.Line(terminal.Count(g.Count), " ", g.Reason)
-			}
-		}
+		p.Done(m.rest.Report())
 		p.Ledger(m.rest.Report())
 		err = errors.Join(err, p.Flush())
 	}()

@@ -47,7 +47,7 @@ func warnOfPublicBuckets(c *command.CLI, cmd *cobra.Command) error {
 			p.Line("For further public buckets, see hangar bucket list.")
 			break
 		}
-		p.Line("Still accessible without a key: ", append(b.GlobalAliases, command.FullID(b.ID))[0], " (", b.Public.Label, ")")
+		p.Line("Still accessible without a key: ", command.BucketName(b.ID, b.GlobalAliases), " (", b.Public.Label, ")")
 	}
 	return p.Flush()
 }

@@ -209,9 +209,7 @@ func parseNode(text string, number int) (n plan.Node, err error) {
 		if err != nil {
 			return n, err
 		}
-		for range count {
-			n.Disks = append(n.Disks, size)
-		}
+		n.Disks = append(n.Disks, slices.Repeat([]int64{size}, count)...)
 	}
 	return n, nil
 }
