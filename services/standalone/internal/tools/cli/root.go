@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,8 +100,8 @@ Output to a terminal is coloured, unless NO_COLOR is set.
 		&cobra.Group{ID: "care", Title: "Maintenance:"},
 	)
 	root.AddCommand(serverCommand(c, s), joinCommand(c, s), minioCommand(c, s), devCommand(c, s), natsCommand(c, s), initCommand(c))
-	root.AddCommand(bucketcmd.Commands(c)...)
-	root.AddCommand(keycmd.Commands(c)...)
+	root.AddCommand(bucketcmd.BucketCommand(c), bucketcmd.ObjectCommand(c))
+	root.AddCommand(keycmd.KeyCommand(c), keycmd.TokenCommand(c))
 	root.AddCommand(accessCommand(c))
 	root.AddCommand(applyCommand(c), exportCommand(c), items.Command(c, "use"))
 	root.AddCommand(clustercmd.Commands(c)...)
@@ -148,12 +149,7 @@ func finish(cmd *cobra.Command) {
 	}
 	check := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		err := check(cmd, args)
-		for _, f := range []func() error{cmd.ValidateRequiredFlags, cmd.ValidateFlagGroups} {
-			if err == nil {
-				err = f()
-			}
-		}
+		err := cmp.Or(check(cmd, args), cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
 		if _, hinted := errors.AsType[hintError](err); err == nil || hinted {
 			return command.UsageError(err)
 		}

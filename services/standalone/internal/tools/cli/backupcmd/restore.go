@@ -40,6 +40,9 @@ A damaged file costs only the objects that need it. The exit code is 6 unless al
 the selected data is back.`,
 		Example: "  hangar restore /mnt/usb/hangar\n  hangar restore /mnt/usb/hangar --list\n  hangar restore /mnt/usb/hangar --bucket photos --prefix holidays/ --as-of 2d",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.Bucket == "" && (o.Prefix != "" || o.Overwrite) {
+				return command.UsageError(errors.New("--prefix and --overwrite need --bucket"))
+			}
 			var err error
 			if o.AsOf, err = parseAsOf(asOf, time.Now()); err != nil {
 				return command.UsageError(err)
@@ -70,12 +73,6 @@ the selected data is back.`,
 	f.BoolVar(&o.Overwrite, "overwrite", false, "replace objects that have changed since the backup; needs --bucket")
 	cmd.MarkFlagsMutuallyExclusive("backup", "as-of")
 	cmd.MarkFlagsMutuallyExclusive("list", "abandon")
-	cmd.PreRunE = func(*cobra.Command, []string) error {
-		if o.Bucket == "" && (o.Prefix != "" || o.Overwrite) {
-			return command.UsageError(errors.New("--prefix and --overwrite need --bucket"))
-		}
-		return nil
-	}
 	return cmd
 }
 

@@ -1,3 +1,5 @@
+// Package bucketcmd implements hangar bucket and hangar object, which manage buckets, their
+// settings and the versions of their objects.
 package bucketcmd
 
 import (
@@ -14,7 +16,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-func bucketCommand(c *command.CLI) *cobra.Command {
+// BucketCommand returns hangar bucket.
+func BucketCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bucket", GroupID: "use", Short: "Create, list, share, limit and delete buckets",
 		Long: `A bucket is identified by a global alias, its id, or a prefix of its id (at least 4
@@ -185,14 +188,6 @@ func bucketDelete(c *command.CLI) *cobra.Command {
 	})
 }
 
-// rights are the flags of commands that grant or revoke access.
-func rights(cmd *cobra.Command, p *adminv2.BucketPermChange) {
-	cmd.Flags().BoolVar(&p.Read, "read", false, "read objects and list them")
-	cmd.Flags().BoolVar(&p.Write, "write", false, "write and delete objects")
-	cmd.Flags().BoolVar(&p.Owner, "owner", false, "delete the bucket, change its settings and bypass governance locks")
-	cmd.MarkFlagsOneRequired("read", "write", "owner")
-}
-
 type bucketOp = adminclient.Op[adminv2.BucketInfo]
 
 func bucketPermission(c *command.CLI, use, alias string, op func(adminv2.PermissionBatch) bucketOp, short string) *cobra.Command {
@@ -210,7 +205,10 @@ func bucketPermission(c *command.CLI, use, alias string, op func(adminv2.Permiss
 			return changePermission(c, cmd, op(adminclient.Permissions(b.ID, key, p)))
 		}),
 	}
-	rights(cmd, &p)
+	cmd.Flags().BoolVar(&p.Read, "read", false, "read objects and list them")
+	cmd.Flags().BoolVar(&p.Write, "write", false, "write and delete objects")
+	cmd.Flags().BoolVar(&p.Owner, "owner", false, "delete the bucket, change its settings and bypass governance locks")
+	cmd.MarkFlagsOneRequired("read", "write", "owner")
 	return cmd
 }
 

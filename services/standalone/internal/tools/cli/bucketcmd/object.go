@@ -15,7 +15,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-func objectCommand(c *command.CLI) *cobra.Command {
+// ObjectCommand returns hangar object.
+func ObjectCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "object", GroupID: "use", Short: "List object versions, and restore deleted objects",
 		Long: `A bucket with versioning keeps overwritten and deleted objects. Enable it with:

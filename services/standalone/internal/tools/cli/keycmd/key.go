@@ -1,3 +1,5 @@
+// Package keycmd implements hangar key and hangar admin-token, which manage S3 access keys and
+// tokens for the Admin API.
 package keycmd
 
 import (
@@ -13,7 +15,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/quantity"
 )
 
-func keyCommand(c *command.CLI) *cobra.Command {
+// KeyCommand returns hangar key.
+func KeyCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", GroupID: "use", Short: "Create, list, change, import and delete access keys",
 		Long:    `A key is identified by its id, a prefix of its id, or its name if that is unique.`,

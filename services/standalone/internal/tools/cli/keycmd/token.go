@@ -16,7 +16,8 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
-func tokenCommand(c *command.CLI) *cobra.Command {
+// TokenCommand returns hangar admin-token.
+func TokenCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "admin-token", GroupID: "use", Short: "Create, list, change and delete tokens for the Admin API",
 		Long: `A token authorizes the Admin API operations in its scope. A token is identified by
