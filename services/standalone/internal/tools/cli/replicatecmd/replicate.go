@@ -162,11 +162,18 @@ func (n *newTarget) readAuthority() error {
 }
 
 func setTarget(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.ReplicationTargetChange, print func(*terminal.Page, adminv2.ReplicationTargetSet)) error {
-	of, err := bucketQuery(c, cmd, []string{bucket})
-	if err != nil {
-		return err
+	return runsOnBucket(c, adminclient.SetReplicationTarget(in), print)(cmd, []string{bucket})
+}
+
+// runsOnBucket is like command.Runs, for an operation on the bucket that bucketQuery selects.
+func runsOnBucket[T any](c *command.CLI, op adminclient.Op[T], print func(*terminal.Page, T)) command.Action {
+	return func(cmd *cobra.Command, args []string) error {
+		of, err := bucketQuery(c, cmd, args)
+		if err != nil {
+			return err
+		}
+		return command.Run(c, cmd, op.WithQuery(of), print)
 	}
-	return command.Run(c, cmd, adminclient.SetReplicationTarget(in).WithQuery(of), print)
 }
 
 // bucketQuery returns the query that selects the bucket in the first argument, or nil if there are
@@ -206,19 +213,13 @@ func replicateList(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "list [BUCKET]", Short: "List the replication targets and their rules", Args: cobra.MaximumNArgs(1),
 		Example: "  hangar replicate list",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			of, err := bucketQuery(c, cmd, args)
-			if err != nil {
-				return err
+		RunE: runsOnBucket(c, adminclient.ListReplicationTargets, func(p *terminal.Page, all adminv2.ReplicationTargets) {
+			table := terminal.NewTable("BUCKET", "TARGET", "URL", "COPIES", "RATE", "ARN")
+			for _, t := range all.Targets {
+				table.Row(sourceOf(&t), t.Name, t.URL, rulesText(t.Rules), sendText(t.Limit), t.ARN)
 			}
-			return command.Run(c, cmd, adminclient.ListReplicationTargets.WithQuery(of), func(p *terminal.Page, all adminv2.ReplicationTargets) {
-				table := terminal.NewTable("BUCKET", "TARGET", "URL", "COPIES", "RATE", "ARN")
-				for _, t := range all.Targets {
-					table.Row(sourceOf(&t), t.Name, t.URL, rulesText(t.Rules), sendText(t.Limit), t.ARN)
-				}
-				p.List(table, notReplicated)
-			})
-		},
+			p.List(table, notReplicated)
+		}),
 	}
 }
 

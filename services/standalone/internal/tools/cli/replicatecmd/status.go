@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
@@ -26,13 +25,7 @@ func replicateStatus(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "status [BUCKET]", Short: "Show the replication lag of each target, and the changes that failed", Args: cobra.MaximumNArgs(1),
 		Example: "  hangar replicate status\n  hangar replicate status photos --json",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			of, err := bucketQuery(c, cmd, args)
-			if err != nil {
-				return err
-			}
-			return command.Run(c, cmd, adminclient.GetReplicationStatus.WithQuery(of), printReplication)
-		},
+		RunE:    runsOnBucket(c, adminclient.GetReplicationStatus, printReplication),
 	}
 }
 
@@ -206,27 +199,10 @@ func compareTarget(c *command.CLI, cmd *cobra.Command, args []string, resolve ca
 	if err != nil {
 		return err
 	}
-	r := comparisonLedger(&s)
-	if err := c.Print(cmd, s, func(p *terminal.Page) { printCompared(p, &s, r) }); err != nil || r.Err() == nil {
+	if err := c.Print(cmd, s, func(p *terminal.Page) { printCompared(p, &s) }); err != nil || s.Refused == 0 {
 		return err
 	}
-	return fmt.Errorf("%s could not be copied", terminal.Plural(r.Count(ledger.Failed), "change"))
-}
-
-// The outcomes of a comparison.
-var (
-	changeSent    = ledger.Outcome{Status: ledger.Done, Reason: "sent"}
-	changeFetched = ledger.Outcome{Status: ledger.Done, Reason: "fetched"}
-	onlyAtTarget  = ledger.Outcome{Status: ledger.Skipped, Reason: "only at the target"}
-	changeFailed  = ledger.Outcome{Status: ledger.Failed, Reason: "not copied"}
-)
-
-// comparisonLedger converts the gateway's record of a comparison, from which the status also derives.
-func comparisonLedger(s *adminv2.ReplicationStatus) ledger.Report {
-	var l ledger.Ledger
-	l.Add(ledger.Group{Outcome: changeSent, Count: s.Compared.Mended}, ledger.Group{Outcome: changeFetched, Count: s.Compared.Fetched},
-		ledger.Group{Outcome: onlyAtTarget, Count: s.Compared.Extra}, ledger.Group{Outcome: changeFailed, Count: s.Refused})
-	return l.Report()
+	return fmt.Errorf("%s could not be copied", terminal.Plural(s.Refused, "change"))
 }
 
 func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name string) (s adminv2.ReplicationStatus, err error) {
@@ -258,14 +234,14 @@ func awaitComparison(c *command.CLI, cmd *cobra.Command, of url.Values, name str
 	}
 }
 
-func printCompared(p *terminal.Page, s *adminv2.ReplicationStatus, r ledger.Report) {
+func printCompared(p *terminal.Page, s *adminv2.ReplicationStatus) {
 	c := s.Compared
-	p.Line("Compared ", terminal.Plural(c.Versions, "version"), " (", terminal.Bytes(c.Bytes), ") with ", s.Target.Name, ": ", terminal.Count(r.Of(changeSent).Count), " repaired")
-	if n := r.Of(changeFetched).Count; n > 0 {
-		p.Line("Fetched ", terminal.Plural(n, "change"), " from the target")
+	p.Line("Compared ", terminal.Plural(c.Versions, "version"), " (", terminal.Bytes(c.Bytes), ") with ", s.Target.Name, ": ", terminal.Count(c.Mended), " repaired")
+	if c.Fetched > 0 {
+		p.Line("Fetched ", terminal.Plural(c.Fetched, "change"), " from the target")
 	}
-	if n := r.Of(onlyAtTarget).Count; n > 0 {
-		p.Line("Only the target has ", terminal.Plural(n, "object"), "; nothing was deleted")
+	if c.Extra > 0 {
+		p.Line("Only the target has ", terminal.Plural(c.Extra, "object"), "; nothing was deleted")
 	}
 	printRefusals(p, s)
 }
