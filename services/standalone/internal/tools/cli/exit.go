@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
-	"hangar.example/hangar.git/services/standalone/internal/tools/items"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 )
 
@@ -32,41 +31,30 @@ func classify(err error) error {
 		return nil
 	}
 	code := command.ExitFailed
-	if e, ok := errors.AsType[*command.Error](err); ok {
-		code = e.Code
-	} else if errors.Is(err, membership.ErrRemoved) {
+	explicit, hasCode := errors.AsType[*command.Error](err)
+	api, fromAPI := errors.AsType[*adminclient.Error](err)
+	switch {
+	case hasCode:
+		code = explicit.Code
+	case errors.Is(err, membership.ErrRemoved):
 		code = command.ExitMissing // after which the unit of the package does not start the server again
-	} else if e, ok := errors.AsType[*adminclient.Error](err); ok {
-		switch {
-		case e.Refused():
-			code = command.ExitRefused
-		case e.Unreachable():
-			code = command.ExitUnreachable
-		case e.Missing():
-			code = command.ExitMissing
-		}
-	} else {
-		code, err = classifyItems(err)
+	case fromAPI && api.Refused():
+		code = command.ExitRefused
+	case fromAPI && api.Unreachable():
+		code = command.ExitUnreachable
+	case fromAPI && api.Missing():
+		code = command.ExitMissing
+	case fromAPI:
+	case errors.Is(err, k2v.ErrDenied):
+		code = command.ExitRefused
+	case errors.Is(err, k2v.ErrUnavailable), errors.Is(err, k2v.ErrIndeterminate):
+		code = command.ExitUnreachable
+	case errors.Is(err, k2v.ErrNotFound), errors.Is(err, k2v.ErrNoBucket):
+		code = command.ExitMissing
+	case errors.Is(err, context.Canceled):
+		err = errors.New("interrupted")
 	}
 	return &command.Error{Code: code, Err: printable{err}}
-}
-
-// classifyItems is classify for errors of hangar k2v, and those of nobody.
-func classifyItems(err error) (int, error) {
-	_, usage := errors.AsType[items.Usage](err)
-	switch {
-	case usage:
-		return command.ExitUsage, err
-	case errors.Is(err, k2v.ErrDenied):
-		return command.ExitRefused, err
-	case errors.Is(err, k2v.ErrUnavailable), errors.Is(err, k2v.ErrIndeterminate):
-		return command.ExitUnreachable, err
-	case errors.Is(err, k2v.ErrNotFound), errors.Is(err, k2v.ErrNoBucket):
-		return command.ExitMissing, err
-	case errors.Is(err, context.Canceled):
-		return command.ExitFailed, errors.New("interrupted")
-	}
-	return command.ExitFailed, err
 }
 
 // hintError is a usage error that already names the right command.

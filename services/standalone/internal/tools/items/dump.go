@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
@@ -110,7 +111,7 @@ func create(stream io.Writer, name string) (*output, error) {
 	}
 	f, err := atomicfile.Create(name)
 	if err != nil {
-		return nil, Usage{err}
+		return nil, command.UsageError(err)
 	}
 	return &output{bufio.NewWriter(f), f}, nil
 }

@@ -15,32 +15,16 @@ import (
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
+	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 )
 
-// Shell is the command line around these commands.
-type Shell interface {
-	// Dir and CA are what --data and --ca say.
-	Dir() string
-	CA() string
-	// JSON says that programs read what is printed.
-	JSON() bool
-	// Page returns a page for standard output.
-	Page(*cobra.Command) *terminal.Page
-	// Dangerous gives a command the flag --yes, which Confirm obeys.
-	Dangerous(*cobra.Command) *cobra.Command
-	Confirm(cmd *cobra.Command, question string) error
-}
-
-// Usage is an error of somebody who asks for what makes no sense; nothing was
-// done.
-type Usage struct{ error }
-
-func wrong(format string, args ...any) error { return Usage{fmt.Errorf(format, args...)} }
+// wrong formats a usage error.
+func wrong(format string, args ...any) error { return command.UsageError(fmt.Errorf(format, args...)) }
 
 // app is what the flags of all commands say.
 type app struct {
-	Shell
+	*command.CLI
 	access access
 }
 
@@ -54,8 +38,8 @@ of a server on this machine; HANGAR_K2V_ENDPOINT, AWS_ACCESS_KEY_ID,
 AWS_SECRET_ACCESS_KEY and AWS_REGION; the data directory ./data.`
 
 // Command returns `hangar k2v`, for a group of the root command.
-func Command(s Shell, group string) *cobra.Command {
-	a := &app{Shell: s}
+func Command(c *command.CLI, group string) *cobra.Command {
+	a := &app{CLI: c}
 	cmd := &cobra.Command{
 		Use: "k2v", GroupID: group, Short: "Read, write, follow, save and restore the items of K2V",
 		Long: about,
@@ -97,7 +81,7 @@ func (a *app) client(cmd *cobra.Command, bucket string) (*k2v.Client, error) {
 		},
 	})
 	if err != nil {
-		return nil, Usage{err}
+		return nil, command.UsageError(err)
 	}
 	a.access = found
 	return c, nil

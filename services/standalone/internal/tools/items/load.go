@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
@@ -68,7 +69,7 @@ func open(stdin io.Reader, name string) (io.ReadCloser, int64, error) {
 	}
 	f, err := os.Open(name)
 	if err != nil {
-		return nil, 0, Usage{err}
+		return nil, 0, command.UsageError(err)
 	}
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
