@@ -32,19 +32,11 @@ last few seconds, because the list of partitions lags behind writes.`,
 			if err != nil {
 				return err
 			}
-			out, err := create(cmd.OutOrStdout(), output)
-			if err != nil {
-				return err
-			}
-			defer out.discard()
-			d := dumping{c: c, out: out, progress: newProgress(cmd, output != "")}
-			if len(args) == 2 {
-				err = d.partition(cmd.Context(), args[1])
+			d := dumping{c: c, progress: newProgress(cmd, output != "")}
+			if output == "" {
+				err = d.write(cmd.Context(), cmd.OutOrStdout(), args[1:])
 			} else {
-				err = d.bucket(cmd.Context())
-			}
-			if err == nil {
-				err = out.finish()
+				err = d.save(cmd.Context(), output, args[1:])
 			}
 			if err != nil {
 				return a.explain(c, err)
@@ -59,7 +51,7 @@ last few seconds, because the list of partitions lags behind writes.`,
 // dumping is a dump under way.
 type dumping struct {
 	c        *k2v.Client
-	out      *output
+	out      *bufio.Writer
 	progress *progress
 	items    int64
 	bytes    int64
@@ -69,67 +61,42 @@ func (d *dumping) saved() string {
 	return terminal.Plural(d.items, "item") + ", " + terminal.Bytes(d.bytes)
 }
 
-func (d *dumping) bucket(ctx context.Context) error {
-	for p, err := range d.c.Partitions(ctx, k2v.IndexQuery{}) {
-		if err != nil {
-			return err
-		}
-		if err := d.partition(ctx, p.Key); err != nil {
-			return err
-		}
+// save writes the dump to a file, which appears only when it is complete and durable.
+func (d *dumping) save(ctx context.Context, path string, partition []string) error {
+	f, err := atomicfile.Create(path)
+	if err != nil {
+		return command.UsageError(err)
 	}
-	return nil
+	defer f.Discard()
+	if err := d.write(ctx, f, partition); err != nil {
+		return err
+	}
+	return f.Commit()
+}
+
+// write dumps the given partition, or the whole bucket if none is given.
+func (d *dumping) write(ctx context.Context, w io.Writer, partition []string) (err error) {
+	d.out = bufio.NewWriter(w)
+	if len(partition) > 0 {
+		err = d.partition(ctx, partition[0])
+	} else {
+		err = forEach(d.c.Partitions(ctx, k2v.IndexQuery{}), func(p k2v.Partition) error { return d.partition(ctx, p.Key) })
+	}
+	if err != nil {
+		return err
+	}
+	return d.out.Flush()
 }
 
 func (d *dumping) partition(ctx context.Context, key string) error {
-	for item, err := range d.c.Items(ctx, k2v.Query{PartitionKey: key}) {
-		if err != nil {
-			return err
-		}
-		if err := writeJSON(d.out.w, lineOf(item)); err != nil {
+	return forEach(d.c.Items(ctx, k2v.Query{PartitionKey: key}), func(item k2v.Item) error {
+		if err := writeJSON(d.out, lineOf(item)); err != nil {
 			return err
 		}
 		d.items++
 		d.bytes += size(item)
-		if err := d.progress.show(func() string { return d.saved() + " in partitions up to " + terminal.Clean(key) }); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// output is where a dump goes: a file under a name of its own until it is
-// complete, or somebody else's stream.
-type output struct {
-	w    *bufio.Writer
-	file *atomicfile.File // nil: a stream
-}
-
-func create(stream io.Writer, name string) (*output, error) {
-	if name == "" {
-		return &output{w: bufio.NewWriter(stream)}, nil
-	}
-	f, err := atomicfile.Create(name)
-	if err != nil {
-		return nil, command.UsageError(err)
-	}
-	return &output{bufio.NewWriter(f), f}, nil
-}
-
-// finish writes what is left; a file is durable then.
-func (o *output) finish() error {
-	err := o.w.Flush()
-	if o.file == nil || err != nil {
-		return err
-	}
-	return o.file.Commit()
-}
-
-// discard removes a file that was not finished.
-func (o *output) discard() {
-	if o.file != nil {
-		o.file.Discard()
-	}
+		return d.progress.show(func() string { return d.saved() + " in partitions up to " + terminal.Clean(key) })
+	})
 }
 
 // progress tells on standard error how far something is: now and then on a

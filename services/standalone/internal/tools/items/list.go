@@ -95,6 +95,19 @@ func (a *app) table(cmd *cobra.Command, t *terminal.Table, none, more string, er
 	return p.Flush()
 }
 
+// forEach calls do for each element, and stops at the first error of the sequence or of do.
+func forEach[T any](all iter.Seq2[T, error], do func(T) error) error {
+	for v, err := range all {
+		if err == nil {
+			err = do(v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // upTo calls do for the first limit of all, and returns the key of the one after
 // them.
 func upTo[T any](all iter.Seq2[T, error], limit int, do func(T), key func(T) string) (more string, err error) {

@@ -1,6 +1,7 @@
 package items
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,25 +72,14 @@ resume, pass that value to --seen, or an item's token "ct" to --causality.`,
 func (a *app) pollItem(cmd *cobra.Command, c *k2v.Client, sort string, f polling) (err error) {
 	token := k2v.Token(f.token)
 	if f.follow {
-		for item, err := range c.Watch(cmd.Context(), f.PartitionKey, sort, token) {
-			if err == nil {
-				err = a.change(cmd, item)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		return forEach(c.Watch(cmd.Context(), f.PartitionKey, sort, token), func(item k2v.Item) error { return a.change(cmd, item) })
 	}
 	if token == "" {
 		if token, err = present(cmd, c, f.PartitionKey, sort); err != nil {
 			return err
 		}
 	}
-	if token == "" {
-		token = k2v.Unseen
-	}
-	item, changed, err := c.PollItem(cmd.Context(), f.PartitionKey, sort, token, f.timeout)
+	item, changed, err := c.PollItem(cmd.Context(), f.PartitionKey, sort, cmp.Or(token, k2v.Unseen), f.timeout)
 	if err != nil {
 		return err
 	}
@@ -103,15 +93,7 @@ func (f polling) nothing() error { return fmt.Errorf("nothing changed in %v", f.
 
 func (a *app) pollRange(cmd *cobra.Command, c *k2v.Client, f polling) error {
 	if f.follow {
-		for found, err := range c.WatchRange(cmd.Context(), f.Query, f.seen) {
-			if err == nil {
-				err = a.changes(cmd, found)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		return forEach(c.WatchRange(cmd.Context(), f.Query, f.seen), func(found k2v.Changes) error { return a.changes(cmd, found) })
 	}
 	seen := f.seen
 	if seen == "" {
