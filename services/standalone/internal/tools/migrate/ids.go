@@ -145,7 +145,7 @@ func (m *migration) handleExtraVersions(ctx context.Context, old history, d diff
 		case m.o.Delete && w.ID == record.NullVersion: // by now this id may refer to the copy of the source's null version
 			defer m.prune(ctx, old.key)
 		case m.o.Delete:
-			m.remove(ctx, old.key, w)
+			m.reportDeletion(old.key, w, m.to.Delete(ctx, old.key, w.ID))
 		case top && !m.o.Overwrite:
 			m.report(old.key, w, ResultChanged, "")
 		case top: // write a second copy, with a new id, as the current version
@@ -168,9 +168,9 @@ func (m *migration) rereadHistories(ctx context.Context, key string) (old, have 
 	return old, have, err
 }
 
-// remove permanently deletes a version in the target.
-func (m *migration) remove(ctx context.Context, key string, v version) {
-	if err := m.to.Delete(ctx, key, v.ID); err != nil {
+// reportDeletion reports the result of deleting an object or a version in the target.
+func (m *migration) reportDeletion(key string, v version, err error) {
+	if err != nil {
 		m.fail(key, v, err)
 		return
 	}

@@ -340,7 +340,7 @@ func (m *migration) prune(ctx context.Context, key string) {
 		return // the object is still changing; leave it to the next run
 	}
 	for _, v := range d.extra {
-		m.remove(ctx, key, v)
+		m.reportDeletion(key, v, m.to.Delete(ctx, key, v.ID))
 	}
 }
 
@@ -382,7 +382,8 @@ func (m *migration) copyVersion(ctx context.Context, key string, v version, over
 		if ctx.Err() == nil {
 			m.fail(key, v, err)
 		}
-		return false, unreadable(err)
+		_, lost = errors.AsType[refusedError](err)
+		return false, lost
 	case bySize:
 		m.report(key, v, ResultBySize, "")
 	default:
@@ -394,14 +395,8 @@ func (m *migration) copyVersion(ctx context.Context, key string, v version, over
 	return true, false
 }
 
-// unreadable reports whether the source refuses one version, which is lost, archived, or encrypted
-// with a key that is not at hand.
-func unreadable(err error) bool {
-	_, refused := errors.AsType[refusedError](err)
-	return refused
-}
-
-// refusedError is a source's refusal that concerns one version, and that a retry would meet again.
+// refusedError is a source's refusal that concerns one version, and that a retry would meet again:
+// the version is lost, archived, or encrypted with a key that is not available.
 type refusedError struct{ error }
 
 func (e refusedError) Unwrap() error { return e.error }
@@ -452,16 +447,9 @@ func (m *migration) handleExtraObject(ctx context.Context, h history) {
 	case !gone: // the object was just written to the source, or the source lists keys in another order
 	case !m.o.Delete:
 		m.report(h.key, newest, ResultExtra, "")
+	case m.versioned:
+		m.reportDeletion(h.key, newest, m.to.Delete(ctx, h.key, ""))
 	default:
-		if m.versioned {
-			err = m.to.Delete(ctx, h.key, "")
-		} else {
-			err = m.to.DeleteIf(ctx, h.key, newest.ETag)
-		}
-		if err != nil {
-			m.fail(h.key, newest, err)
-			return
-		}
-		m.report(h.key, newest, ResultDeleted, "")
+		m.reportDeletion(h.key, newest, m.to.DeleteIf(ctx, h.key, newest.ETag))
 	}
 }

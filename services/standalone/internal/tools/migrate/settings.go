@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -163,15 +164,8 @@ var settings = []bucketSetting{
 	}),
 	manualSetting("access control list", "it grants access to others than the owner: grant that access with a policy", func(ctx context.Context, c *s3.Client, bucket *string) (bool, error) {
 		out, err := c.GetBucketAcl(ctx, &s3.GetBucketAclInput{Bucket: bucket})
-		if err != nil {
-			return false, err
-		}
-		for _, g := range out.Grants {
-			if g.Grantee != nil && aws.ToString(g.Grantee.URI) != "" {
-				return true, nil
-			}
-		}
-		return false, nil
+		toGroup := func(g types.Grant) bool { return g.Grantee != nil && aws.ToString(g.Grantee.URI) != "" }
+		return err == nil && slices.ContainsFunc(out.Grants, toGroup), err
 	}),
 }
 

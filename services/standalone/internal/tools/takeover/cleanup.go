@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,12 +70,10 @@ func OpenCleanup(store, masterKey string) (*Cleanup, error) {
 
 func containsFolder(dirs []string, dir string) bool {
 	want, err := os.Stat(dir)
-	for _, one := range dirs {
-		if info, missing := os.Stat(one); err == nil && missing == nil && os.SameFile(info, want) {
-			return true
-		}
-	}
-	return false
+	return err == nil && slices.ContainsFunc(dirs, func(one string) bool {
+		info, err := os.Stat(one)
+		return err == nil && os.SameFile(info, want)
+	})
 }
 
 // Close releases the drives.
@@ -201,7 +200,7 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 	work.SetLimit(parallel)
 	for _, bucket := range c.state.Buckets {
 		for o, failed := range c.drives.Walk(bucket, "", "") {
-			if err = firstError(ctx, failed); err != nil {
+			if err = cmp.Or(ctx.Err(), failed); err != nil {
 				break
 			}
 			work.Go(func() error {

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -42,8 +43,8 @@ func scanDrives(ctx context.Context, drives *diskstore.Store, progress func(vers
 			return inv, err
 		}
 		for o, err := range drives.Walk(bucket, "", "") {
-			if err != nil || ctx.Err() != nil {
-				return inv, fmt.Errorf("bucket %s: %w", bucket, firstError(ctx, err))
+			if err := cmp.Or(ctx.Err(), err); err != nil { // a cancellation may be the cause of err
+				return inv, fmt.Errorf("bucket %s: %w", bucket, err)
 			}
 			for _, v := range o.Versions {
 				fmt.Fprintf(sum, "%q %s %d %q\n", o.Key, v.ID, v.Modified.UnixNano(), v.Meta)
@@ -67,15 +68,6 @@ func scanDrives(ctx context.Context, drives *diskstore.Store, progress func(vers
 
 func scanProgress(versions int64) string {
 	return "read the metadata of " + terminal.Count(versions) + " versions"
-}
-
-// firstError returns ctx's error if ctx is done, since the cancellation may have caused err.
-// Otherwise firstError returns err.
-func firstError(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return err
 }
 
 // bytesPerVersion is an upper estimate of Hangar's metadata for a version, with journal and index.

@@ -155,10 +155,7 @@ func (j *Job) recheck(inv inventory, ran string) ([]string, error) {
 			"It would hide all that clients wrote to Hangar: start once without it", Variable, optionAgain)
 	case j.allows(optionAgain):
 		j.state.Phase = phaseOutdated
-		if err := j.state.write(j.Store); err != nil {
-			return nil, err
-		}
-		return nil, ErrAgain
+		return nil, cmp.Or(j.state.write(j.Store), ErrAgain)
 	default:
 		return nil, fmt.Errorf("MinIO has changed objects, settings or users since the takeover of %s, and Hangar's store does not have these changes. "+
 			"Set %s=%s to set that store aside and take the volume over from scratch, or %[2]s=%[4]s to serve it as it is",
