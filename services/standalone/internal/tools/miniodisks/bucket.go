@@ -149,13 +149,10 @@ func readQuota(text []byte) (int64, error) {
 // the size is unknown.
 func (d *Disks) Used(bucket string) int64 {
 	text, err := d.file("buckets/.usage.json")
-	if err != nil {
-		return 0
-	}
 	var usage struct {
 		BucketsUsageInfo map[string]struct{ Size int64 }
 	}
-	if json.Unmarshal(text, &usage) != nil {
+	if err != nil || json.Unmarshal(text, &usage) != nil {
 		return 0
 	}
 	return usage.BucketsUsageInfo[bucket].Size

@@ -155,12 +155,7 @@ func assign(pool []*set, f format, given Drive) error {
 // drives.
 func (d *Disks) recordMissing() {
 	for _, s := range d.sets {
-		there := 0
-		for _, drive := range s.drives {
-			if drive != nil {
-				there++
-			}
-		}
+		there := countPresent(s.drives)
 		switch n := len(s.drives); {
 		case there < (n+1)/2:
 			d.Lost = append(d.Lost, fmt.Sprintf("%s: %d of its %d drives are present, but objects need at least half of them", s.name, there, n))

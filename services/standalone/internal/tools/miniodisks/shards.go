@@ -69,7 +69,7 @@ func (v *Version) openPart(i int) (*partReader, error) {
 		// Do not use EcIndex: MinIO overwrites that field with wrong values when it replaces metadata.
 		p.all[r.distribution[h.position]-1] = one
 	}
-	if there := p.count(); there < v.data {
+	if there := countPresent(p.all); there < v.data {
 		return nil, errors.Join(tooFewShards(there, v.data, missing), p.Close())
 	}
 	var err error
@@ -82,8 +82,9 @@ func tooFewShards(have, need int, why error) error {
 	return fmt.Errorf("%d of its shards can be read, and %d are needed: %w", have, need, why)
 }
 
-func (p *partReader) count() (n int) {
-	for _, one := range p.all {
+// countPresent counts the drives or shards that are not nil.
+func countPresent[T any](all []*T) (n int) {
+	for _, one := range all {
 		if one != nil {
 			n++
 		}

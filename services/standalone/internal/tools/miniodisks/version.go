@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -203,13 +204,9 @@ func (v *Version) describe(keys *Keys) {
 		return
 	}
 	v.Meta = map[string]string{}
-	for name, value := range v.user {
-		if name == "etag" {
-			v.ETag = value
-		} else {
-			v.Meta[name] = value
-		}
-	}
+	maps.Copy(v.Meta, v.user)
+	delete(v.Meta, "etag")
+	v.ETag = v.user["etag"]
 	var err error
 	if v.Parts, err = v.sizes(); err == nil {
 		v.ETag, err = v.etag(keys)
@@ -217,9 +214,7 @@ func (v *Version) describe(keys *Keys) {
 	if tier := v.system["x-minio-internal-transition-tier"]; tier != "" && v.user["x-amz-restore"] == "" {
 		err = fmt.Errorf("its content was moved to another store, the tier %s", tier)
 	}
-	if v.Lost == nil {
-		v.Lost = err
-	}
+	v.Lost = cmp.Or(v.Lost, err)
 	_, v.OwnETag = v.system[sealKMS]
 	v.Encrypted = v.encrypted()
 	for _, part := range v.Parts {
