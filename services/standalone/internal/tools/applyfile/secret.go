@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
 )
 
@@ -35,13 +36,13 @@ func (s *Secret) Value() string {
 func (f *File) readSecrets(dir string, getenv func(string) string) error {
 	for id, k := range Sorted(f.Keys) {
 		if err := k.Secret.read(dir, getenv, catalog.ValidSecret); err != nil {
-			return f.Errorf(Path{"keys", id, "secret"}, "%s", reason(err))
+			return f.Errorf(Path{"keys", id, "secret"}, "%s", control.Reason(err))
 		}
 	}
 	for name, b := range Sorted(f.Buckets) {
 		for target, t := range Sorted(b.Replication) {
 			if err := t.Secret.read(dir, getenv, validTargetCredential); err != nil {
-				return f.Errorf(Path{"buckets", name, ReplicationSetting, target, "secret"}, "%s", reason(err))
+				return f.Errorf(Path{"buckets", name, ReplicationSetting, target, "secret"}, "%s", control.Reason(err))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/allowance"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -125,7 +126,7 @@ func (f *File) validateLimit(t *Target, p Path) error {
 			line.TimeZone = t.TimeZone
 		}
 		if err = cmp.Or(err, line.Validate()); err != nil {
-			return f.Errorf(p.With(field), "%s", reason(err))
+			return f.Errorf(p.With(field), "%s", control.Reason(err))
 		}
 	}
 	t.SetLine(line)

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
@@ -27,14 +27,6 @@ func Sorted[V any](m map[string]V) iter.Seq2[string, V] {
 			}
 		}
 	}
-}
-
-// reason is the message of an error without its fault kind.
-func reason(err error) string {
-	if e, ok := errors.AsType[*fault.Error](err); ok && e.Msg != "" {
-		return e.Msg
-	}
-	return err.Error()
 }
 
 // validate checks everything that does not depend on a store, and fills in defaults.
@@ -92,7 +84,7 @@ func (f *File) validateNames(name string, b *Bucket, owners map[string]string) e
 	p := Path{"buckets", name}
 	check := func(keyID, alias string, at Path) error {
 		if err := catalog.ValidBucketName(alias); err != nil {
-			return f.Errorf(at, "%s", reason(err))
+			return f.Errorf(at, "%s", control.Reason(err))
 		}
 		scoped := Path{keyID, alias}.key()
 		if other := owners[scoped]; other != "" {
@@ -169,7 +161,7 @@ func Set(s *setting.Settings, name string, value any) error {
 		err = s.Apply(change)
 	}
 	if err != nil {
-		return errors.New(reason(err))
+		return errors.New(control.Reason(err))
 	}
 	return nil
 }
@@ -191,11 +183,11 @@ func (f *File) validateSetting(name string, value any, p Path) error {
 	if list := reflect.ValueOf(value); list.Kind() == reflect.Slice && !isTags(list.Type()) {
 		for i := range list.Len() {
 			if err := check(list.Slice(i, i+1).Interface()); err != nil {
-				return f.Errorf(p.With(strconv.Itoa(i)), "%s", reason(err))
+				return f.Errorf(p.With(strconv.Itoa(i)), "%s", control.Reason(err))
 			}
 		}
 	}
-	return f.Errorf(p, "%s", reason(err))
+	return f.Errorf(p, "%s", control.Reason(err))
 }
 
 // completeLifecycleRule gives the i-th rule an id, and a filter that S3 clients can read back.
