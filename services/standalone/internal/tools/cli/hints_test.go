@@ -22,6 +22,7 @@ func TestCommandsOfOtherToolsGetAHint(t *testing.T) {
 		"cp cat.jpg s3://photos":           "hangar key env KEY",
 		"user add ann password":            "hangar key create NAME",
 		"admin user add local ann":         "hangar key create NAME",
+		"key policy app a.json --remove":   "takes no FILE",
 		"user ls":                          "hangar key list",
 		"bucket quota photos --hard 10GiB": "hangar bucket set-quotas BUCKET",
 	} {

@@ -95,6 +95,12 @@ func keyPolicy(c *command.CLI) *cobra.Command {
 policy adds to the key's bucket permissions (hangar bucket allow), and its Deny
 statements override them.`,
 		Example: "  hangar key policy app\n  hangar key policy app app-policy.json\n  hangar key policy app --remove",
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			if remove && len(args) == 2 {
+				return command.UsageError(errors.New("--remove removes the whole policy and takes no FILE"))
+			}
+			return nil
+		},
 		RunE: command.On(c.FindKey, func(cmd *cobra.Command, id string, args []string) (err error) {
 			if len(args) == 1 && !remove {
 				return showPolicy(c, cmd, id)
