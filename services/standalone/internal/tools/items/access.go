@@ -40,11 +40,11 @@ func (a access) or(b access) access {
 
 // find completes what flags say from dir, the data directory of a server, if one
 // is named, and from environ. If neither says anything it looks into
-// adminclient.DefaultDir.
+// adminclient.DataDir.
 func (a access) find(dir, ca string, environ []string) (access, error) {
 	a.ca = ca
 	if dir != "" {
-		kept, err := inDir(dir)
+		kept, err := inDir(adminclient.DataDir(dir, environ))
 		if errors.Is(err, fs.ErrNotExist) {
 			return a, fmt.Errorf("%s is not the data directory of a server: it has no %s", dir, datadir.AccessFile)
 		}
@@ -59,7 +59,7 @@ func (a access) find(dir, ca string, environ []string) (access, error) {
 	}
 	a = a.or(env)
 	if dir == "" && a.endpoint == "" && a.keyID == "" && a.secret == "" {
-		kept, err := inDir(adminclient.DefaultDir)
+		kept, err := inDir(adminclient.DataDir("", environ))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return a, err
 		}
