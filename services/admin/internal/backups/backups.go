@@ -4,6 +4,7 @@ package backups
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
@@ -40,4 +41,35 @@ func (s *Service) needRows() error {
 		return fault.New(fault.Unavailable, "no metadata service")
 	}
 	return nil
+}
+
+// document is a metadata row that holds a T as JSON. A missing row stands for the zero T.
+type document[T any] struct{ key, title string }
+
+func (d document[T]) row() metaapi.RowKey {
+	return metaapi.RowKey{Table: metaapi.Logs, Bucket: metaapi.LogBucket("backups"), Key: d.key}
+}
+
+// decode takes the results of Rows.Get.
+func (d document[T]) decode(row metaapi.Row, err error) (v T, _ error) {
+	if err == nil && row.Value != nil {
+		err = fault.Wrap(fault.Corrupt, json.Unmarshal(row.Value.Body, &v), "%s", d.title)
+	}
+	return v, err
+}
+
+// update modifies the document by compare-and-set, so change may run several times.
+func (d document[T]) update(ctx context.Context, rows metaapi.Rows, change func(*T) error) error {
+	_, err := rows.Update(ctx, d.row(), func(row metaapi.Row) (*metaapi.Value, error) {
+		v, err := d.decode(row, nil)
+		if err == nil {
+			err = change(&v)
+		}
+		if err != nil {
+			return nil, err
+		}
+		body, err := json.Marshal(v)
+		return &metaapi.Value{Head: []byte("{}"), Body: body}, err
+	})
+	return err
 }

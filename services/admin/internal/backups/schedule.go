@@ -6,24 +6,19 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 const maxScheduleBytes = 64 << 10
 
-// scheduleRow holds an adminv2.BackupSchedule. Like backupStatusRow, it is not part of backups.
-var scheduleRow = metaapi.RowKey{Table: metaapi.Logs, Bucket: backupStatusRow.Bucket, Key: "schedule"}
+// scheduleDocument, like statusDocument, is not part of backups.
+var scheduleDocument = document[adminv2.BackupSchedule]{"schedule", "the backup schedule"}
 
 // Schedule returns the state of scheduled backups.
 func (s *Service) Schedule(ctx context.Context) (none adminv2.BackupSchedule, _ error) {
 	if err := s.needBackupStatus(); err != nil {
 		return none, err
 	}
-	row, err := s.Rows.Get(ctx, scheduleRow)
-	if err != nil {
-		return none, err
-	}
-	return decodeSchedule(row)
+	return scheduleDocument.decode(s.Rows.Get(ctx, scheduleDocument.row()))
 }
 
 // UpdateSchedule replaces the schedule by compare-and-set, and returns it with its new revision.
@@ -37,19 +32,11 @@ func (s *Service) UpdateSchedule(ctx context.Context, next adminv2.BackupSchedul
 	if err != nil || len(body) > maxScheduleBytes || next.NextShare < 0 {
 		return next, fault.New(fault.Invalid, "a backup schedule has at most %d bytes, and no negative numbers", maxScheduleBytes)
 	}
-	_, err = s.Rows.Update(ctx, scheduleRow, func(row metaapi.Row) (*metaapi.Value, error) {
-		stored, err := decodeSchedule(row)
-		if err == nil && stored.Revision+1 != next.Revision {
-			err = fault.New(fault.Conflict, "another process has changed the backup schedule")
+	return next, scheduleDocument.update(ctx, s.Rows, func(stored *adminv2.BackupSchedule) error {
+		if stored.Revision+1 != next.Revision {
+			return fault.New(fault.Conflict, "another process has changed the backup schedule")
 		}
-		return &metaapi.Value{Head: []byte("{}"), Body: body}, err
+		*stored = next
+		return nil
 	})
-	return next, err
-}
-
-func decodeSchedule(row metaapi.Row) (schedule adminv2.BackupSchedule, err error) {
-	if row.Value != nil {
-		err = json.Unmarshal(row.Value.Body, &schedule)
-	}
-	return schedule, fault.Wrap(fault.Corrupt, err, "the backup schedule")
 }

@@ -1,25 +1,21 @@
 package backups
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // maxReportText is the length in bytes at which the texts of a backup report are truncated.
 const maxReportText = 1000
 
-// backupStatusRow is the key of the row that holds an adminv2.BackupStatus: see
-// docs/format/audit.md. The row is not part of backups, so a restored cluster does not claim to
-// have been backed up.
-var backupStatusRow = metaapi.RowKey{Table: metaapi.Logs, Bucket: metaapi.LogBucket("backups"), Key: "status"}
+// statusDocument is described in docs/format/audit.md. It is not part of backups, so a restored
+// cluster does not claim to have been backed up.
+var statusDocument = document[adminv2.BackupStatus]{"status", "the backup status"}
 
 // Record stores the result of the latest backup. Errors: Invalid.
 func (s *Service) Record(ctx context.Context, r adminv2.BackupReport) error {
@@ -38,18 +34,12 @@ func (s *Service) Record(ctx context.Context, r adminv2.BackupReport) error {
 		}
 	}
 	run := &adminv2.BackupRun{BackupReport: r, Ended: s.Now().UTC()}
-	_, err := s.Rows.Update(ctx, backupStatusRow, func(row metaapi.Row) (*metaapi.Value, error) {
-		status, err := decodeBackupStatus(row)
-		if err != nil {
-			return nil, err
-		}
+	return statusDocument.update(ctx, s.Rows, func(status *adminv2.BackupStatus) error {
 		if status.Last = run; r.Result == adminv2.BackupComplete {
 			status.LastComplete = run
 		}
-		body, err := json.Marshal(status)
-		return &metaapi.Value{Head: []byte("{}"), Body: body}, err
+		return nil
 	})
-	return err
 }
 
 // Status returns the latest backup and the latest complete backup that Record has stored.
@@ -57,30 +47,21 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 	if err := s.needBackupStatus(); err != nil {
 		return adminv2.BackupStatus{}, err
 	}
-	row, err := s.Rows.Get(ctx, backupStatusRow)
+	status, err := statusDocument.decode(s.Rows.Get(ctx, statusDocument.row()))
 	if err != nil {
 		return adminv2.BackupStatus{}, err
 	}
-	status, decodeErr := decodeBackupStatus(row)
 	schedule, err := s.Schedule(ctx)
 	if status.Due = schedule.Next; schedule.Renewed.After(status.Due) {
 		status.Due = schedule.Renewed
 	}
-	return status, cmp.Or(decodeErr, err)
+	return status, err
 }
 
-// needBackupStatus checks that every metadata node knows the table of backupStatusRow.
+// needBackupStatus checks that every metadata node knows the table of statusDocument.
 func (s *Service) needBackupStatus() error {
 	if err := s.needRows(); err != nil {
 		return err
 	}
 	return s.View().Cluster.Require(feature.Replicas, "The backup status")
-}
-
-func decodeBackupStatus(row metaapi.Row) (status adminv2.BackupStatus, err error) {
-	if row.Value == nil {
-		return status, nil
-	}
-	err = json.Unmarshal(row.Value.Body, &status)
-	return status, fault.Wrap(fault.Corrupt, err, "the backup status")
 }

@@ -3,23 +3,21 @@ package backups
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // maxUnfinished limits the restores that are recorded as unfinished.
 const maxUnfinished = 32
 
-// restoresRow is the key of the row that holds an adminapi.Restores. It is not part of backups.
-var restoresRow = metaapi.RowKey{Table: metaapi.Logs, Bucket: metaapi.LogBucket("backups"), Key: "restores"}
+// restoresDocument is not part of backups.
+var restoresDocument = document[adminapi.Restores]{"restores", "the record of restores"}
 
-// recordsRestores reports whether every metadata node knows the table of restoresRow.
+// recordsRestores reports whether every metadata node knows the table of restoresDocument.
 func (s *Service) recordsRestores() bool {
 	return s.Rows != nil && s.View().Cluster.Level >= feature.Replicas
 }
@@ -29,11 +27,8 @@ func (s *Service) Restores(ctx context.Context) (*adminapi.Restores, error) {
 	if !s.recordsRestores() {
 		return &adminapi.Restores{}, nil
 	}
-	row, err := s.SurvivingRows.Get(ctx, restoresRow)
-	if err != nil {
-		return nil, err
-	}
-	return decodeRestores(row)
+	all, err := restoresDocument.decode(s.SurvivingRows.Get(ctx, restoresDocument.row()))
+	return &all, err
 }
 
 // TrackRestore records that a restore begins or has finished. Either argument may be nil. Errors: Invalid.
@@ -46,11 +41,7 @@ func (s *Service) TrackRestore(ctx context.Context, begin, finish *adminapi.Rest
 	if len(this.Cluster)+len(this.Source)+len(this.Bucket)+len(this.Prefix) > maxBytes {
 		return fault.New(fault.Invalid, "the source and the prefix of a restore have more than %d bytes", maxBytes)
 	}
-	_, err := s.Rows.Update(ctx, restoresRow, func(row metaapi.Row) (*metaapi.Value, error) {
-		all, err := decodeRestores(row)
-		if err != nil {
-			return nil, err
-		}
+	return restoresDocument.update(ctx, s.Rows, func(all *adminapi.Restores) error {
 		all.Unfinished = slices.DeleteFunc(all.Unfinished, func(r adminapi.Restore) bool {
 			return this.Bucket == "" || r.Bucket == this.Bucket && strings.HasPrefix(r.Prefix, this.Prefix)
 		})
@@ -60,16 +51,6 @@ func (s *Service) TrackRestore(ctx context.Context, begin, finish *adminapi.Rest
 		case begin == nil && this.Bucket == "" && this.Cluster != s.View().Cluster.ID:
 			all.From = this.Cluster
 		}
-		body, err := json.Marshal(all)
-		return &metaapi.Value{Head: []byte("{}"), Body: body}, err
+		return nil
 	})
-	return err
-}
-
-func decodeRestores(row metaapi.Row) (*adminapi.Restores, error) {
-	all := &adminapi.Restores{}
-	if row.Value == nil {
-		return all, nil
-	}
-	return all, fault.Wrap(fault.Corrupt, json.Unmarshal(row.Value.Body, all), "the record of restores")
 }
