@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/patience"
@@ -89,8 +88,7 @@ func (s *Service) storeAges(ctx context.Context, last map[object.NodeID]nodeapi.
 	keepHighestAges(last, nodes, s.deps.Conn.Node())
 	highest := map[object.NodeID]nodeapi.Age{}
 	for _, n := range nodes {
-		hasRole := slices.ContainsFunc(v.Layout.Roles, func(r catalog.Role) bool { return r.Node == n.ID })
-		if hasRole && v.Age(n.ID).Before(n.Age) && which(n) {
+		if ops.HasRole(v.Layout.Roles, n.ID) && v.Age(n.ID).Before(n.Age) && which(n) {
 			highest[n.ID] = n.Age
 		}
 	}

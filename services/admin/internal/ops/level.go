@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -21,10 +20,8 @@ import (
 func (o *Cluster) Laggards(l feature.Level) (names []string) {
 	heard := map[object.NodeID]bool{}
 	roles := map[object.NodeID]string{}
-	if layout := o.View().Layout; layout != nil {
-		for _, r := range layout.Roles {
-			roles[r.Node] = r.Service
-		}
+	for _, r := range o.Roles() {
+		roles[r.Node] = r.Service
 	}
 	for _, n := range o.Fleet.Nodes() {
 		heard[n.ID] = true
@@ -45,9 +42,8 @@ func (o *Cluster) Laggards(l feature.Level) (names []string) {
 // be undone, so the lowest setting of any running process or storage node of the layout counts.
 func (o *Cluster) LevelLimit() feature.Level {
 	limit := min(feature.Newest, cmp.Or(o.MaxLevel, feature.Newest))
-	layout := o.View().Layout
 	for _, n := range o.Fleet.Nodes() {
-		if n.MaxLevel > 0 && (n.Up || layout != nil && slices.ContainsFunc(layout.Roles, func(r catalog.Role) bool { return r.Node == n.ID })) {
+		if n.MaxLevel > 0 && (n.Up || HasRole(o.Roles(), n.ID)) {
 			limit = min(limit, n.MaxLevel)
 		}
 	}

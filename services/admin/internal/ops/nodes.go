@@ -73,7 +73,7 @@ func (o *Cluster) Select(q Question) ([]Node, error) {
 	known := o.known()
 	if q.Nodes == AllNodes {
 		return slices.DeleteFunc(known, func(n Node) bool {
-			return !slices.Contains(q.Services, n.Service) || !n.Up && o.role(n.ID) == nil
+			return !slices.Contains(q.Services, n.Service) || !n.Up && !HasRole(o.Roles(), n.ID)
 		}), nil
 	}
 	if q.Nodes == ThisNode {
@@ -139,11 +139,8 @@ func Live(f Fleet) (all []nodeapi.Node) {
 
 // known lists the nodes heard of and those that only have a role.
 func (o *Cluster) known() []Node {
-	nodes, v := o.Fleet.Nodes(), o.View()
-	if v.Layout == nil {
-		return nodes
-	}
-	for _, r := range v.Layout.Roles {
+	nodes := o.Fleet.Nodes()
+	for _, r := range o.Roles() {
 		if !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == r.Node }) {
 			nodes = append(nodes, Node{Node: nodeapi.Node{ID: r.Node, Service: r.Service, Zone: r.Zone}})
 		}
@@ -151,15 +148,26 @@ func (o *Cluster) known() []Node {
 	return nodes
 }
 
-func (o *Cluster) role(id object.NodeID) *catalog.Role {
+// Roles returns the roles of the current layout, or nil if there is none.
+func (o *Cluster) Roles() []catalog.Role {
 	if l := o.View().Layout; l != nil {
-		for i := range l.Roles {
-			if l.Roles[i].Node == id {
-				return &l.Roles[i]
-			}
-		}
+		return l.Roles
 	}
 	return nil
+}
+
+// HasRole reports whether one of the roles belongs to a node.
+func HasRole(roles []catalog.Role, id object.NodeID) bool {
+	return slices.ContainsFunc(roles, func(r catalog.Role) bool { return r.Node == id })
+}
+
+// Zones maps nodes to their zones. If a node has several roles, the last one counts.
+func Zones(roles []catalog.Role) map[object.NodeID]string {
+	zones := map[object.NodeID]string{}
+	for _, r := range roles {
+		zones[r.Node] = r.Zone
+	}
+	return zones
 }
 
 // Ask puts a question to the operators of nodes, several at a time, and waits

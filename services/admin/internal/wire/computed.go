@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/layout"
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 const (
@@ -63,10 +62,7 @@ func DescribeComputation(p *layouts.LayoutPlan, copies int) *adminv2.LayoutStati
 
 // countUnique sets, for each zone, the number of partitions that have at least one replica in it.
 func countUnique(zones []adminv2.ZoneStatistic, ring *layout.Ring, roles []catalog.Role) {
-	zoneOf := map[object.NodeID]string{}
-	for _, r := range roles {
-		zoneOf[r.Node] = r.Zone
-	}
+	zoneOf := ops.Zones(roles)
 	unique := map[string]int{}
 	for p := range ring.Assign {
 		sets, here := ring.Sets(layout.Partition(p)), map[string]bool{}

@@ -22,7 +22,6 @@ func (o *Ops) SetLine(ctx context.Context, zone string, l allowance.Line) (ops.R
 
 // isZone reports whether a role of the layout or a known process is in the zone.
 func (o *Ops) isZone(zone string) bool {
-	v := o.View()
-	return v.Layout != nil && slices.ContainsFunc(v.Layout.Roles, func(r catalog.Role) bool { return r.Zone == zone }) ||
+	return slices.ContainsFunc(o.Roles(), func(r catalog.Role) bool { return r.Zone == zone }) ||
 		slices.ContainsFunc(o.Nodes(), func(n ops.Node) bool { return n.Zone == zone })
 }

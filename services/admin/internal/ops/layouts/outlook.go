@@ -85,10 +85,7 @@ func (o *Ops) outlook(ctx context.Context, p *LayoutPlan, current *catalog.Layou
 // applyZoneLimits increases the estimated duration (Takes) to account for the zones' bandwidth
 // limits. If a node has several roles, the last role decides the node's zone.
 func (o *Outlook) applyZoneLimits(moves []Move, roles []catalog.Role, lines map[string]allowance.Line) {
-	zones, sent, received := map[object.NodeID]string{}, map[string]int64{}, map[string]int64{}
-	for _, r := range roles {
-		zones[r.Node] = r.Zone
-	}
+	zones, sent, received := ops.Zones(roles), map[string]int64{}, map[string]int64{}
 	for _, m := range moves {
 		if from, to := zones[m.From], zones[m.To]; from != to {
 			sent[from], received[to] = sent[from]+m.Bytes, received[to]+m.Bytes
@@ -175,10 +172,7 @@ func partitionSizer(ring *layout.Ring, held map[object.NodeID]int64) func(layout
 
 // safety returns the combined fault tolerance of a layout's metadata and blocks.
 func safety(l *catalog.Layout) (s adminv2.Safety) {
-	zones := map[object.NodeID]string{}
-	for _, r := range l.Roles {
-		zones[r.Node] = r.Zone
-	}
+	zones := ops.Zones(l.Roles)
 	for i, service := range catalog.StorageServices {
 		ring := l.Ring(service)
 		if ring.Epoch == 0 {

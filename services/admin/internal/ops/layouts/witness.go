@@ -110,11 +110,8 @@ func (o *Ops) checkCopies(current *catalog.Layout, s *catalog.StagedLayout, role
 // role. If one role is a witness and the replication factor is 1, Propose also stages a replication
 // factor of 2.
 func (o *Ops) Propose(ctx context.Context, roles []catalog.Role) error {
-	if l := o.View().Layout; l != nil {
-		roles = slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool {
-			return slices.ContainsFunc(l.Roles, func(has catalog.Role) bool { return has.Node == r.Node })
-		})
-	}
+	current := o.Roles()
+	roles = slices.DeleteFunc(slices.Clone(roles), func(r catalog.Role) bool { return ops.HasRole(current, r.Node) })
 	if len(roles) == 0 {
 		return nil
 	}
@@ -160,10 +157,7 @@ func (o *Ops) WitnessWarnings(l *catalog.Layout) (warnings []string) {
 	if l == nil || !l.Blocks.Witnessed() {
 		return nil
 	}
-	zones, said := map[object.NodeID]string{}, map[string]bool{}
-	for _, r := range l.Roles {
-		zones[r.Node] = r.Zone
-	}
+	zones, said := ops.Zones(l.Roles), map[string]bool{}
 	witness, has := l.Blocks.FinalWitness()
 	for _, n := range o.Fleet.Nodes() {
 		disk := cmp.Or(n.FileSystem, n.ID.String())

@@ -233,7 +233,7 @@ func (a assessment) emptyNode(r catalog.Role) (_ MachineUse, _ object.NodeID, fo
 		return MachineUse{}, object.NodeID{}, false
 	}
 	for _, n := range a.nodes {
-		assigned := slices.ContainsFunc(a.layout.Roles, func(o catalog.Role) bool { return o.Node == n.ID }) ||
+		assigned := ops.HasRole(a.layout.Roles, n.ID) ||
 			a.staged != nil && slices.ContainsFunc(a.staged.Changes, func(c catalog.RoleChange) bool { return c.Node == n.ID })
 		i := slices.IndexFunc(a.machines, func(m MachineUse) bool { return m.Up && m.Zone == r.Zone && slices.Contains(m.Nodes, n.ID) })
 		if i >= 0 && n.Service == r.Service && !assigned && len(n.Replaces) == 0 {

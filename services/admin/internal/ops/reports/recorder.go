@@ -110,17 +110,6 @@ func placeOf(n ops.Node, zones map[object.NodeID]string) history.Place {
 	return p
 }
 
-// zones returns the zone of each node in the layout.
-func (o *Ops) zones() map[object.NodeID]string {
-	all := map[object.NodeID]string{}
-	if l := o.View().Layout; l != nil {
-		for _, r := range l.Roles {
-			all[r.Node] = r.Zone
-		}
-	}
-	return all
-}
-
 // sampleTraffic records the gateways' traffic since the previous call.
 func (r *Recorder) sampleTraffic() {
 	now, seen := r.ops.Now(), map[object.NodeID]trafficSample{}
@@ -184,7 +173,7 @@ func (r *Recorder) sampleStorage(ctx context.Context) {
 }
 
 func (r *Recorder) recordStorage(stats map[object.NodeID]nodeapi.Statistics, now time.Time) {
-	zones := r.ops.zones()
+	zones := ops.Zones(r.ops.Roles())
 	for _, n := range r.ops.Nodes() {
 		s := stats[n.ID]
 		if b := s.Blocks; b != nil && n.Service == ops.ServiceBlocks {
