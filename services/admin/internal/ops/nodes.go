@@ -181,6 +181,22 @@ func Ask[T any](ctx context.Context, o *Cluster, q Question, do func(context.Con
 	if q.Nodes == ThisNode {
 		nodes = o.beside(nodes[0], q.Services)
 	}
+	out := AskEach(ctx, o, nodes, q, do)
+	if q.Nodes == ThisNode && len(out.Success) == 0 && out.lacking() == len(out.Failed) {
+		q.Nodes = AllNodes
+		if all, err := Ask(ctx, o, q, do); err == nil && len(all.Success) > 0 {
+			all.Elsewhere = true
+			return all, nil
+		}
+	}
+	if q.Nodes == AllNodes || q.Nodes == ThisNode {
+		out.leaveOut()
+	}
+	return out, nil
+}
+
+// AskEach sends a question to the given nodes, several at a time, and waits for all of them.
+func AskEach[T any](ctx context.Context, o *Cluster, nodes []Node, q Question, do func(context.Context, nodeapi.Remote) (T, error)) Answers[T] {
 	out := Answers[T]{Success: map[object.NodeID]T{}, Failed: map[object.NodeID]error{}}
 	var mu sync.Mutex // guards out
 	var wg sync.WaitGroup
@@ -200,17 +216,7 @@ func Ask[T any](ctx context.Context, o *Cluster, q Question, do func(context.Con
 		})
 	}
 	wg.Wait()
-	if q.Nodes == ThisNode && len(out.Success) == 0 && out.lacking() == len(out.Failed) {
-		q.Nodes = AllNodes
-		if all, err := Ask(ctx, o, q, do); err == nil && len(all.Success) > 0 {
-			all.Elsewhere = true
-			return all, nil
-		}
-	}
-	if q.Nodes == AllNodes || q.Nodes == ThisNode {
-		out.leaveOut()
-	}
-	return out, nil
+	return out
 }
 
 // AskOne sends a question to one node.

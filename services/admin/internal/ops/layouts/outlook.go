@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
@@ -109,31 +108,17 @@ func (o *Outlook) applyZoneLimits(moves []Move, roles []catalog.Role, lines map[
 
 // storedBytes returns the bytes stored on each storage node that responds in time.
 func (o *Ops) storedBytes(ctx context.Context) map[object.NodeID]int64 {
+	up := slices.DeleteFunc(slices.Clone(o.Nodes()), func(n ops.Node) bool { return !n.Up })
+	answers := ops.AskEach(ctx, o.Cluster, up, ops.Question{Services: ops.StorageServices, Timeout: statisticsTimeout},
+		func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
 	held := map[object.NodeID]int64{}
-	var mu sync.Mutex // guards the map `held`
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, ops.AskAtOnce)
-	for _, n := range o.Fleet.Nodes() {
-		if !n.Up || o.Caller == nil || n.Service != ops.ServiceMeta && n.Service != ops.ServiceBlocks {
-			continue
+	for id, s := range answers.Success {
+		if s.Blocks != nil {
+			held[id] = s.Blocks.LiveBytes
+		} else if s.Rows != nil {
+			held[id] = s.Rows.DiskBytes
 		}
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			s, err := ops.AskOne(ctx, o.Cluster, n, ops.Question{Services: ops.StorageServices, Timeout: statisticsTimeout},
-				func(ctx context.Context, r nodeapi.Remote) (nodeapi.Statistics, error) { return r.Statistics(ctx) })
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case err != nil:
-			case s.Blocks != nil:
-				held[n.ID] = s.Blocks.LiveBytes
-			case s.Rows != nil:
-				held[n.ID] = s.Rows.DiskBytes
-			}
-		})
 	}
-	wg.Wait()
 	return held
 }
 

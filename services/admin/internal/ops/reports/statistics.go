@@ -5,6 +5,8 @@ import (
 	"context"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -83,29 +85,19 @@ func (o *Ops) countAll(ctx context.Context, buckets []object.BucketID) (sum meta
 		return sum, err
 	}
 	// Nodes of an earlier version tell of one bucket at a time.
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	var mu sync.Mutex // guards sum
-	var wg sync.WaitGroup
-	places := make(chan struct{}, countAtOnce)
-	for _, b := range buckets {
-		if ctx.Err() != nil {
-			break
-		}
-		places <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-places }()
-			c, err := o.Rows.Counters(ctx, metaapi.Objects, b)
-			if err != nil {
-				cancel(err) // the first one counts
-				return
-			}
+	g, counting := errgroup.WithContext(ctx)
+	g.SetLimit(countAtOnce)
+	for i := 0; i < len(buckets) && counting.Err() == nil; i++ {
+		g.Go(func() error {
+			c, err := o.Rows.Counters(counting, metaapi.Objects, buckets[i])
 			mu.Lock()
 			defer mu.Unlock()
 			sum.Count += c.Count
 			sum.Bytes += c.Bytes
+			return err
 		})
 	}
-	wg.Wait()
-	return sum, context.Cause(ctx)
+	err = g.Wait()
+	return sum, cmp.Or(err, context.Cause(ctx))
 }
