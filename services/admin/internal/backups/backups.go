@@ -36,13 +36,6 @@ type Service struct {
 	Confirm func(context.Context) (time.Time, error)
 }
 
-func (s *Service) needRows() error {
-	if s.Rows == nil {
-		return fault.New(fault.Unavailable, "no metadata service")
-	}
-	return nil
-}
-
 // document is a metadata row that holds a T as JSON. A missing row stands for the zero T.
 type document[T any] struct{ key, title string }
 

@@ -5,6 +5,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -21,7 +22,7 @@ const (
 
 // Heads lists the rows of one table and bucket after the given row, without their bodies.
 func (s *Service) Heads(ctx context.Context, after metaapi.RowKey) (metaapi.Page, error) {
-	if err := s.needRows(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return metaapi.Page{}, err
 	}
 	return s.SurvivingRows.Scan(ctx, metaapi.Range{
@@ -34,7 +35,7 @@ func (s *Service) Heads(ctx context.Context, after metaapi.RowKey) (metaapi.Page
 // than requested. A missing row is nil. For an object, ReadRows reads the version that RowName.Sub
 // names, or the current version if Sub is empty.
 func (s *Service) ReadRows(ctx context.Context, names []adminapi.RowName) ([]*adminapi.Row, error) {
-	if err := s.needRows(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return nil, err
 	}
 	return readBatch(ctx, names, func(ctx context.Context, name adminapi.RowName) (*adminapi.Row, int, error) {

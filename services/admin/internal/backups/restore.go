@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -31,7 +32,7 @@ var errUnchanged = errors.New("the row stays as it is")
 // MatchVersions looks up the store's copies of versions from a backup, in order, until the response
 // is full. Errors: Invalid.
 func (s *Service) MatchVersions(ctx context.Context, rows []adminapi.Row) ([]adminapi.VersionMatch, error) {
-	if err := s.needRows(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return nil, err
 	}
 	return readBatch(ctx, rows, func(ctx context.Context, row adminapi.Row) (out adminapi.VersionMatch, size int, err error) {
@@ -143,7 +144,7 @@ func validateRow(r *adminapi.Row) (err error) {
 // Quotas and permissions do not apply to restored rows. Errors: NotFound if a bucket is missing;
 // Invalid if this version of Hangar cannot decode a row.
 func (s *Service) RestoreRows(ctx context.Context, rows []adminapi.Row, overwrite bool) ([]adminapi.Outcome, error) {
-	err := s.needRows()
+	err := ops.NeedRows(s.Rows)
 	if err != nil {
 		return nil, err
 	}

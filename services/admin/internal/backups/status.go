@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -60,7 +61,7 @@ func (s *Service) Status(ctx context.Context) (adminv2.BackupStatus, error) {
 
 // needBackupStatus checks that every metadata node knows the table of statusDocument.
 func (s *Service) needBackupStatus() error {
-	if err := s.needRows(); err != nil {
+	if err := ops.NeedRows(s.Rows); err != nil {
 		return err
 	}
 	return s.View().Cluster.Require(feature.Replicas, "The backup status")

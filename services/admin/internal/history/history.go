@@ -126,10 +126,7 @@ func (h *History) ring(p Place, f Figure) *ring {
 	s.Place = p // its zone or name may have changed
 	r := s.figures[f]
 	if r == nil {
-		r = new(ring)
-		for i := range r {
-			r[i] = Unknown
-		}
+		r = (*ring)(slices.Repeat([]int64{Unknown}, Steps))
 		s.figures[f] = r
 	}
 	return r

@@ -172,14 +172,14 @@ func holdings(c call, out *adminv2.ClusterStatistics, b *strings.Builder) error 
 func getClusterHistory(c call) (adminv2.ClusterHistory, error) {
 	zone, place := c.Query("zone"), c.Query("place")
 	part := zone != "" || place != ""
-	day := c.s.day.Day(func(p history.Place) bool {
+	day := c.s.day.Day(c.s.ops.Now(), func(p history.Place) bool {
 		if p == history.Whole {
 			return !part
 		}
 		return (zone == "" || p.Zone == zone) && (place == "" || p.ID == place)
 	})
 	if !part { // use the cluster's own object count, because a sum over nodes would count each replica
-		day.Figures[history.Objects] = c.s.day.Day(func(p history.Place) bool { return p == history.Whole }).Figures[history.Objects]
+		day.Figures[history.Objects] = c.s.day.Day(c.s.ops.Now(), func(p history.Place) bool { return p == history.Whole }).Figures[history.Objects]
 	}
 	places := c.s.day.Places()
 	slices.SortFunc(places, func(a, b history.Place) int {

@@ -12,7 +12,7 @@ func inviteMachine(c call, in adminv2.Invite) (adminv2.Invitation, error) {
 	if c.token != nil && !c.token.Allows("*") {
 		return adminv2.Invitation{}, accessDenied
 	}
-	line, err := c.s.ops.Machines.Invite(c.ctx, in.Addresses)
+	line, err := c.s.ops.Machines.Members.Invite(c.ctx, in.Addresses)
 	return adminv2.Invitation{Line: line}, err
 }
 

@@ -32,17 +32,7 @@ func (m *Manager) SetUser(ctx context.Context, id, secret string, disabled bool)
 		return err
 	}
 	if v.Key(id) != nil {
-		_, rev, err := m.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
-			if err := CheckUser(k); err != nil {
-				return err
-			}
-			if secret != "" && secret != k.Secret {
-				k.Secret, k.Former, k.Renewed = secret, nil, m.Now().UTC()
-			}
-			k.Disable(disabled, m.Now())
-			return nil
-		})
-		return m.done(ctx, rev, err)
+		return m.UpdateUser(ctx, id, secret, disabled)
 	}
 	k := catalog.Key{ID: id, Secret: secret, Created: m.Now().UTC()}
 	k.Disable(disabled, m.Now())
@@ -73,11 +63,14 @@ func (m *Manager) RequireName(ctx context.Context, name string) error {
 	return m.Require(ctx, feature.MinIO, "A name with other characters than letters, digits, dots, hyphens and underscores")
 }
 
-// DisableUser disables or enables a user's access key. Errors: NotFound.
-func (m *Manager) DisableUser(ctx context.Context, id string, disabled bool) error {
+// UpdateUser sets the status of a user's access key, and its secret unless that is empty. Errors: NotFound.
+func (m *Manager) UpdateUser(ctx context.Context, id, secret string, disabled bool) error {
 	_, rev, err := m.Store.UpdateKey(ctx, id, func(k *catalog.Key) error {
 		if err := CheckUser(k); err != nil {
 			return err
+		}
+		if secret != "" && secret != k.Secret {
+			k.Secret, k.Former, k.Renewed = secret, nil, m.Now().UTC()
 		}
 		k.Disable(disabled, m.Now())
 		return nil

@@ -100,11 +100,7 @@ func (m *Manager) Status(ctx context.Context) (out adminv2.SealStatus, err error
 		out.Obstacle = m.blockedBy(v)
 		return out, nil
 	}
-	for _, p := range m.Fleet.Processes() {
-		if !hasAnyKey(p, ring.Roots()...) {
-			out.Lacking = append(out.Lacking, describe(p))
-		}
-	}
+	out.Lacking = append(out.Lacking, m.processesWithout(ring.Roots())...)
 	if !ring.Has(ring.Stored().Secrets) {
 		out.Obstacle = ring.Missing(ring.Stored().Secrets)
 	}

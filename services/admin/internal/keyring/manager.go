@@ -148,21 +148,20 @@ func (m *Manager) blockedBy(v *control.View) string {
 	if !slices.ContainsFunc(all, func(p nodeapi.Node) bool { return p.Service == gateway }) {
 		return "no gateway is up"
 	}
-	if lacking := m.processesWithout(slices.DeleteFunc(ring.Given(), func(id sealkey.ID) bool { return !ring.Has(id) })); lacking != "" {
-		return fmt.Sprintf("these processes lack key %s: %s. Give them the key. Or run hangar seal start, after which they refuse all clients", root, lacking)
+	if lacking := m.processesWithout(slices.DeleteFunc(ring.Given(), func(id sealkey.ID) bool { return !ring.Has(id) })); len(lacking) > 0 {
+		return fmt.Sprintf("these processes lack key %s: %s. Give them the key. Or run hangar seal start, after which they refuse all clients", root, strings.Join(lacking, "; "))
 	}
 	return ""
 }
 
 // processesWithout lists the processes that have none of the given root keys.
-func (m *Manager) processesWithout(ids []sealkey.ID) string {
-	var names []string
+func (m *Manager) processesWithout(ids []sealkey.ID) (names []string) {
 	for _, p := range m.Fleet.Processes() {
 		if !hasAnyKey(p, ids...) {
 			names = append(names, describe(p))
 		}
 	}
-	return strings.Join(names, "; ")
+	return names
 }
 
 func (m *Manager) createKeyring(ctx context.Context) (catalog.Revision, error) {

@@ -92,7 +92,7 @@ func setUserStatus(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, c.Ops.IAM.DisableUser(c.ctx, c.arg("accessKey"), !use)
+	return nil, c.Ops.IAM.UpdateUser(c.ctx, c.arg("accessKey"), "", !use)
 }
 
 func removeUser(c *call) (any, error) {

@@ -274,12 +274,7 @@ func (o *Ops) look(ctx context.Context, id object.BucketID) error {
 		}
 		return fault.New(fault.NotEmpty, "the bucket is not empty: it has objects")
 	}
-	return o.lookForItems(ctx, id)
-}
-
-// lookForItems refuses a bucket in which K2V items have values. Those that were
-// deleted leave rows behind, which count for nothing.
-func (o *Ops) lookForItems(ctx context.Context, id object.BucketID) error {
+	// Deleted K2V items leave rows behind, so only the counter tells whether any item has a value.
 	items, err := o.Rows.Counters(ctx, metaapi.Items, id)
 	if err != nil {
 		return fault.Wrap(fault.Unavailable, err, "cannot check whether the bucket is empty")
@@ -314,9 +309,8 @@ func (o *Ops) Sweep(ctx context.Context) error {
 	v := o.View()
 	errs := []error{o.Store.ForgetMarkers(ctx, o.Mirror, o.Now())}
 	for _, b := range v.Deleted() {
-		if _, err := o.Store.Clear(ctx, v, b.ID); err != nil {
-			errs = append(errs, err)
-		}
+		_, err := o.Store.Clear(ctx, v, b.ID)
+		errs = append(errs, err)
 	}
 	for _, b := range v.Deleting() {
 		if o.Now().Sub(b.StateSince) < abandonedAfter {

@@ -31,7 +31,7 @@ type Operator struct {
 	*Ops
 	Driver ops.Driver
 	// Set has the workers with variables; their ids come behind those of the rest.
-	Set *work.Set
+	*work.Set
 	// Lifecycle is the one of them that aborts old uploads.
 	Lifecycle *work.Task
 }
@@ -73,16 +73,6 @@ func (o Operator) Workers(ctx context.Context) ([]nodeapi.Worker, error) {
 		out = append(out, w)
 	}
 	return out, err
-}
-
-// Variables implements nodeapi.Operator.
-func (o Operator) Variables(ctx context.Context) (map[string]string, error) {
-	return o.Set.Variables(ctx)
-}
-
-// SetVariable implements nodeapi.Operator.
-func (o Operator) SetVariable(ctx context.Context, name, value string) error {
-	return o.Set.SetVariable(ctx, name, value)
 }
 
 // Snapshot implements nodeapi.Operator.

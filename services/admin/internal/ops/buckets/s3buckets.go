@@ -149,13 +149,12 @@ func (s S3Buckets) awaitPropagation(ctx context.Context, rev catalog.Revision) e
 	for {
 		try, stop := context.WithTimeout(ctx, time.Second) // short attempts repeat requests that were lost with a connection
 		err := s.Fleet.Barrier(try, rev, false)
-		if err != nil {
-			<-try.Done()
-		}
-		stop()
 		if err == nil {
+			stop()
 			return nil
 		}
+		<-try.Done()
+		stop()
 		if ctx.Err() != nil {
 			return fault.Wrap(fault.Indeterminate, err, "the setting is saved, but may not have taken effect everywhere yet")
 		}

@@ -70,7 +70,7 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r ops.
 		}
 	}
 	for p := range l.Blocks.Assign {
-		for _, n := range gains(l, p) {
+		for _, n := range l.Blocks.Gains(layout.Partition(p)) {
 			if slices.Contains(out.Nodes, n) && !slices.Contains(out.Copies, n) {
 				out.Copies = append(out.Copies, n)
 			}

@@ -70,9 +70,7 @@ func (o *Ops) Stage(ctx context.Context, roles []StagedRole, p Parameters) (ops.
 	if err != nil {
 		return ops.Receipt{}, err
 	}
-	if current == nil {
-		current = &catalog.Layout{}
-	}
+	current = cmp.Or(current, &catalog.Layout{})
 	var staged catalog.StagedLayout
 	for _, r := range roles {
 		if err := o.stage(current, &staged, r); err != nil {
@@ -307,9 +305,7 @@ func (o *Ops) plan(ctx context.Context, bandwidth int64) (p LayoutPlan, expect, 
 	if err != nil {
 		return p, 0, 0, err
 	}
-	if current == nil {
-		current = &catalog.Layout{}
-	}
+	current = cmp.Or(current, &catalog.Layout{})
 	changes, staged, err := o.Store.Staged(ctx)
 	if err != nil {
 		return p, 0, 0, err

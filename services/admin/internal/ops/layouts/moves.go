@@ -31,8 +31,6 @@ type Space struct {
 	Parts int
 }
 
-func gains(l *catalog.Layout, p int) []object.NodeID { return l.Blocks.Gains(layout.Partition(p)) }
-
 // keepers returns the replica sets of a partition without witnesses, and the keepers that only
 // the next set has.
 func keepers(ring *layout.Ring, p layout.Partition) (sets []layout.ReplicaSet, gained []object.NodeID) {

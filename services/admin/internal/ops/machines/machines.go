@@ -54,11 +54,6 @@ type MachineUse struct {
 	Relay string
 }
 
-// Invite creates an invitation for another machine.
-func (o *Ops) Invite(ctx context.Context, addrs []string) (line string, err error) {
-	return o.Members.Invite(ctx, addrs)
-}
-
 // List lists the cluster's machines, sorted by name. Given a non-empty search term, List
 // returns only the machine with that name, zone or id prefix. Errors: NotFound; Invalid if the
 // search term is ambiguous.
@@ -124,7 +119,7 @@ func countPartitions(l *catalog.Layout, nodes []object.NodeID, up map[object.Nod
 		for p := range ring.Assign {
 			// Use the assignment before a layout change, because new replicas may be incomplete.
 			before := ring.Sets(layout.Partition(p))[0]
-			if !slices.ContainsFunc(before, func(n object.NodeID) bool { return slices.Contains(nodes, n) }) {
+			if !slices.ContainsFunc(nodes, before.Has) {
 				continue
 			}
 			h.Partitions++
@@ -198,12 +193,7 @@ func findMachine(all, removed []MachineUse, word string) (m MachineUse, err erro
 		at []MachineUse
 		is func(MachineUse) bool
 	}{{all, id}, {all, name}, {all, zone}, {removed, id}, {removed, name}, {removed, zone}, {all, begins}, {removed, begins}} {
-		var found []MachineUse
-		for _, m := range match.at {
-			if match.is(m) {
-				found = append(found, m)
-			}
-		}
+		found := slices.DeleteFunc(slices.Clone(match.at), func(m MachineUse) bool { return !match.is(m) })
 		switch len(found) {
 		case 0:
 			continue

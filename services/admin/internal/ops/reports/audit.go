@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"context"
 
 	"golang.org/x/sync/errgroup"
@@ -59,9 +60,7 @@ func (o *Ops) countStored(ctx context.Context, ids []object.BucketID) ([]usage.L
 	all := []usage.Line{}
 	for i, u := range counted {
 		l := usage.Line{Bucket: ids[i], Objects: u.Objects.Count, StoredBytes: u.Objects.Bytes + u.Versions.Bytes + u.Parts.Bytes + u.Items.Bytes}
-		if names := o.View().GlobalAliases(l.Bucket); len(names) > 0 {
-			l.Name = names[0]
-		}
+		l.Name = cmp.Or(o.View().GlobalAliases(l.Bucket)...)
 		if l.Objects != 0 || l.StoredBytes != 0 {
 			all = append(all, l)
 		}

@@ -39,9 +39,9 @@ const (
 // traffic counters from the node list, and asks storage nodes for their size once per history.Step.
 // Statistics from before the Recorder's start are fetched from the other admin processes.
 type Recorder struct {
+	history.History
 	ops  *Ops
 	file string // empty if the statistics are not saved
-	days history.History
 
 	mu   sync.Mutex
 	seen map[object.NodeID]trafficSample // the last sample of each gateway; guarded by mu
@@ -74,7 +74,7 @@ func NewRecorder(o *Ops, dir string) *Recorder {
 func (r *Recorder) Serve(srv rpc.Server) (stop func(), err error) {
 	return srv.Handle(rpc.NodeSubject(ops.ServiceAdmin, opHistory, r.ops.Self), func(context.Context, rpc.Message) (rpc.Message, error) {
 		var b bytes.Buffer
-		err := r.days.Write(&b)
+		err := r.Write(&b)
 		return rpc.Message{Payload: b.Bytes()}, fault.Wrap(fault.Internal, err, "writing the history")
 	})
 }
@@ -137,10 +137,10 @@ func (r *Recorder) sampleTraffic() {
 		}
 		seen[n.ID] = is
 		p := placeOf(n, nil)
-		r.days.Add(p, history.Requests, more.Requests, now)
-		r.days.Add(p, history.Failed, more.Failed, now)
-		r.days.Add(p, history.In, more.BytesIn, now)
-		r.days.Add(p, history.Out, more.BytesOut, now)
+		r.Add(p, history.Requests, more.Requests, now)
+		r.Add(p, history.Failed, more.Failed, now)
+		r.Add(p, history.In, more.BytesIn, now)
+		r.Add(p, history.Out, more.BytesOut, now)
 	}
 	r.seen = seen
 }
@@ -160,14 +160,14 @@ func (r *Recorder) sampleStorage(ctx context.Context) {
 	}
 	sum, missed := r.ops.countAll(ctx, r.ops.View().BucketIDs())
 	if missed == nil {
-		r.days.Set(history.Whole, history.Objects, sum.Count, now)
-		r.days.Set(history.Whole, history.Stored, sum.Bytes, now)
+		r.Set(history.Whole, history.Objects, sum.Count, now)
+		r.Set(history.Whole, history.Stored, sum.Bytes, now)
 	}
 	r.due = now.Add(countIdleFactor * time.Since(began))
 	if next := now.Truncate(history.Step).Add(history.Step); err == nil && missed == nil && r.due.Before(next) {
 		r.due = next
 	}
-	if r.days.News() {
+	if r.News() {
 		r.save(ctx)
 	}
 }
@@ -177,13 +177,13 @@ func (r *Recorder) recordStorage(stats map[object.NodeID]nodeapi.Statistics, now
 	for _, n := range r.ops.Nodes() {
 		s := stats[n.ID]
 		if b := s.Blocks; b != nil && n.Service == ops.ServiceBlocks {
-			r.days.Set(placeOf(n, zones), history.Used, b.LiveBytes+b.DeadBytes, now)
+			r.Set(placeOf(n, zones), history.Used, b.LiveBytes+b.DeadBytes, now)
 		}
 		if m := s.Rows; m != nil && n.Service == ops.ServiceMeta {
-			r.days.Set(placeOf(n, zones), history.Used, m.DiskBytes, now)
+			r.Set(placeOf(n, zones), history.Used, m.DiskBytes, now)
 			for _, t := range m.Tables {
 				if t.Name == nodeapi.ObjectRows {
-					r.days.Set(placeOf(n, zones), history.Objects, t.Rows, now)
+					r.Set(placeOf(n, zones), history.Objects, t.Rows, now)
 				}
 			}
 		}
@@ -202,7 +202,7 @@ func (r *Recorder) mergePeerHistory(ctx context.Context) {
 		m, err := r.ops.Caller.Call(ask, rpc.Target{Subject: rpc.NodeSubject(ops.ServiceAdmin, opHistory, n.ID), Nodes: []object.NodeID{n.ID}}, rpc.Message{})
 		cancel()
 		if err == nil {
-			err = r.days.Merge(bytes.NewReader(m.Payload), r.ops.Now())
+			err = r.Merge(bytes.NewReader(m.Payload), r.ops.Now())
 		}
 		if err != nil {
 			r.ops.Log.DebugContext(ctx, "cannot fetch the statistics of the last day from another admin process", "node", n.ID, "error", err)
@@ -221,7 +221,7 @@ func (r *Recorder) load() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.days.Merge(f, r.ops.Now()), f.Close())
+	return errors.Join(r.Merge(f, r.ops.Now()), f.Close())
 }
 
 // save atomically replaces the history file.
@@ -230,7 +230,7 @@ func (r *Recorder) save(ctx context.Context) {
 		return
 	}
 	var days bytes.Buffer
-	err := r.days.Write(&days)
+	err := r.Write(&days)
 	if err == nil {
 		err = atomicfile.Write(r.file, days.Bytes())
 	}
@@ -238,15 +238,6 @@ func (r *Recorder) save(ctx context.Context) {
 		r.ops.Log.WarnContext(ctx, "cannot save the statistics of the last day", "error", err)
 	}
 }
-
-// Day returns the statistics of the last 24 hours for the nodes and gateways that the given filter
-// selects.
-func (r *Recorder) Day(fits func(history.Place) bool) history.Day {
-	return r.days.Day(r.ops.Now(), fits)
-}
-
-// Places lists the nodes and gateways that have statistics.
-func (r *Recorder) Places() []history.Place { return r.days.Places() }
 
 // Rates returns the current traffic of each gateway, indexed by the id of its history.Place.
 func (r *Recorder) Rates() map[string]Rate {

@@ -58,7 +58,7 @@ func TestRecorder(t *testing.T) {
 	}
 	all.nodes = []ops.Node{gateway, earlier}
 	requests := func(r *Recorder) (sum int64) {
-		for _, n := range r.Day(func(history.Place) bool { return true }).Figures[history.Requests] {
+		for _, n := range r.Day(now, func(history.Place) bool { return true }).Figures[history.Requests] {
 			sum += max(n, 0)
 		}
 		return sum

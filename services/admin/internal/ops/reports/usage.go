@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
@@ -22,8 +21,8 @@ type Usage struct{ Objects, Versions, Uploads, Parts, Items metaapi.Counters }
 
 // Usage counts a bucket.
 func (o *Ops) Usage(ctx context.Context, id object.BucketID) (u Usage, err error) {
-	if o.Rows == nil {
-		return u, fault.New(fault.Unavailable, "no metadata service")
+	if err := ops.NeedRows(o.Rows); err != nil {
+		return u, err
 	}
 	for table, into := range map[metaapi.Table]*metaapi.Counters{
 		metaapi.Objects: &u.Objects, metaapi.Uploads: &u.Uploads, metaapi.Parts: &u.Parts, metaapi.Items: &u.Items,
