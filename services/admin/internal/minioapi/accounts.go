@@ -110,14 +110,8 @@ func addAccount(c *call) (any, error) {
 	if c.ownOnly && len(c.view.Children(c.caller.ID)) >= maxOwnAccounts {
 		return nil, fault.New(fault.Invalid, "a user can create at most %d service accounts: remove some first", maxOwnAccounts)
 	}
-	in.Description = cmp.Or(in.Description, in.Comment)
 	set := iam.ServiceAccount{Name: &in.Name, Expiration: normalizeExpiry(in.Expiration), Limit: &limit}
-	if in.SecretKey != "" {
-		set.Secret = &in.SecretKey
-	}
-	if in.Description != "" {
-		set.Description = &in.Description
-	}
+	set.Secret, set.Description = nilIfEmpty(in.SecretKey), nilIfEmpty(cmp.Or(in.Description, in.Comment))
 	if err := c.checkAccountSize(set); err != nil {
 		return nil, err
 	}
@@ -126,15 +120,11 @@ func addAccount(c *call) (any, error) {
 		return nil, err
 	}
 	type credentials struct {
-		AccessKey  string    `json:"accessKey"`
-		SecretKey  string    `json:"secretKey"`
-		Expiration time.Time `json:"expiration,omitzero"`
+		AccessKey  string     `json:"accessKey"`
+		SecretKey  string     `json:"secretKey"`
+		Expiration *time.Time `json:"expiration,omitzero"`
 	}
-	out := credentials{AccessKey: k.ID, SecretKey: k.Secret}
-	if k.Expiration != nil {
-		out.Expiration = *k.Expiration
-	}
-	return map[string]credentials{"credentials": out}, nil
+	return map[string]credentials{"credentials": {k.ID, k.Secret, k.Expiration}}, nil
 }
 
 func updateAccount(c *call) (any, error) {
@@ -150,18 +140,13 @@ func updateAccount(c *call) (any, error) {
 		return nil, err
 	}
 	set := iam.ServiceAccount{Expiration: normalizeExpiry(in.NewExpiration)}
-	for value, field := range map[*string]**string{&in.NewSecretKey: &set.Secret, &in.NewName: &set.Name, &in.NewDescription: &set.Description} {
-		if *value != "" {
-			*field = value
-		}
-	}
+	set.Secret, set.Name, set.Description = nilIfEmpty(in.NewSecretKey), nilIfEmpty(in.NewName), nilIfEmpty(in.NewDescription)
 	if in.NewStatus != "" {
 		use, err := parseStatus(in.NewStatus)
 		if err != nil {
 			return nil, err
 		}
-		off := !use
-		set.Disabled = &off
+		set.Disabled = new(!use)
 	}
 	if len(in.NewPolicy) > 0 && string(in.NewPolicy) != "null" {
 		limit, err := c.parseLimit(in.NewPolicy)
@@ -200,30 +185,29 @@ func deleteAccount(c *call) (any, error) {
 	return noContent{}, err
 }
 
-// accountsOf lists the service accounts of a user.
-func (c *call) accountsOf(user string) []account {
-	all := []account{}
-	for _, id := range c.view.Children(user) {
-		if k := c.view.Key(id); k != nil {
-			a := c.describeAccount(k)
-			if a.Expiration == nil {
-				a.Expiration = &never
-			}
-			all = append(all, a)
-		}
-	}
-	return all
-}
-
-func listAccounts(c *call) (any, error) {
-	user := cmp.Or(c.arg("user"), c.caller.ID)
+// accountsOf lists the service accounts of a user, if the caller may manage that user.
+func (c *call) accountsOf(user string) ([]account, error) {
 	if err := c.mayManage(user); err != nil {
 		return nil, err
 	}
 	if c.view.Key(user) == nil {
 		return nil, catalog.NoSuchKey(user)
 	}
-	return map[string][]account{"accounts": c.accountsOf(user)}, nil
+	all := []account{}
+	for _, id := range c.view.Children(user) {
+		if k := c.view.Key(id); k != nil {
+			a := c.describeAccount(k)
+			a.Expiration = cmp.Or(a.Expiration, &never)
+			all = append(all, a)
+		}
+	}
+	return all, nil
+}
+
+func listAccounts(c *call) (any, error) {
+	user := cmp.Or(c.arg("user"), c.caller.ID)
+	accounts, err := c.accountsOf(user)
+	return map[string][]account{"accounts": accounts}, err
 }
 
 func listAccountsOfAll(c *call) (any, error) {
@@ -243,17 +227,21 @@ func listAccountsOfAll(c *call) (any, error) {
 	}
 	all := map[string]keys{}
 	for _, user := range users {
-		if err := c.mayManage(user); err != nil {
+		accounts, err := c.accountsOf(user)
+		if err != nil {
 			return nil, err
 		}
-		if c.view.Key(user) == nil {
-			return nil, catalog.NoSuchKey(user)
+		if kind := c.arg("listType"); kind == "users-only" || kind == "sts-only" {
+			accounts = nil
 		}
-		var has keys
-		if kind := c.arg("listType"); kind != "users-only" && kind != "sts-only" {
-			has.ServiceAccounts = c.accountsOf(user)
-		}
-		all[user] = has
+		all[user] = keys{ServiceAccounts: accounts}
 	}
 	return all, nil
+}
+
+func nilIfEmpty(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
 }

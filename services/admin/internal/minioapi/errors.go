@@ -71,19 +71,15 @@ func describe(err error) (status int, p problem) {
 	if wrong, ok := errors.AsType[*policy.Error](err); ok {
 		return http.StatusBadRequest, problem{"XMinioMalformedIAMPolicy", wrong.Error()}
 	}
-	c, known := general[fault.KindOf(err)]
-	if !known {
-		c = code{http.StatusInternalServerError, "InternalError"}
-	}
 	for _, s := range specific {
 		if errors.Is(err, s.about) {
 			return s.status, problem{s.name, cmp.Or(s.message, errorText(err))}
 		}
 	}
-	if c.status == http.StatusInternalServerError {
-		return c.status, problem{c.name, "Internal error: see the server's log."}
+	if c, known := general[fault.KindOf(err)]; known {
+		return c.status, problem{c.name, errorText(err)}
 	}
-	return c.status, problem{c.name, errorText(err)}
+	return http.StatusInternalServerError, problem{"InternalError", "Internal error: see the server's log."}
 }
 
 // errorText returns an error's message, capitalized and without the prefix that names its kind.

@@ -42,7 +42,7 @@ func updateGroup(c *call) (any, error) {
 	if in.IsRemove && len(in.Members) == 0 {
 		return nil, c.Ops.IAM.DeleteGroup(c.ctx, in.Group)
 	}
-	err = c.Ops.IAM.UpdateGroup(c.ctx, in.Group, !in.IsRemove, func(g *catalog.Group) error {
+	return nil, c.Ops.IAM.UpdateGroup(c.ctx, in.Group, !in.IsRemove, func(g *catalog.Group) error {
 		if in.IsRemove {
 			g.Members = slices.DeleteFunc(g.Members, func(m string) bool { return slices.Contains(in.Members, m) })
 			return nil
@@ -55,7 +55,6 @@ func updateGroup(c *call) (any, error) {
 		}
 		return nil
 	})
-	return nil, err
 }
 
 func setGroupStatus(c *call) (any, error) {
@@ -63,9 +62,8 @@ func setGroupStatus(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = c.Ops.IAM.UpdateGroup(c.ctx, c.arg("group"), false, func(g *catalog.Group) error {
+	return nil, c.Ops.IAM.UpdateGroup(c.ctx, c.arg("group"), false, func(g *catalog.Group) error {
 		g.Disabled = !use
 		return nil
 	})
-	return nil, err
 }

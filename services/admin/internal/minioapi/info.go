@@ -127,15 +127,14 @@ func (c *call) servers() []server {
 		}
 		s.Drives = append(s.Drives, drives(n)...)
 	}
-	for _, s := range on {
+	all := make([]server, 0, len(on))
+	for _, name := range slices.Sorted(maps.Keys(on)) {
+		s := on[name]
 		s.Network = map[string]string{s.Endpoint: s.State}
 		for i := range s.Drives {
 			s.Drives[i].Endpoint = s.Endpoint + s.Drives[i].Path
 		}
-	}
-	all := make([]server, 0, len(on))
-	for _, name := range slices.Sorted(maps.Keys(on)) {
-		all = append(all, *on[name])
+		all = append(all, *s)
 	}
 	return all
 }
@@ -184,10 +183,7 @@ func usage(c *call) (any, error) {
 		if err != nil {
 			return nil, fault.Wrap(fault.Unavailable, err, "the buckets could not be counted")
 		}
-		name := id.String()
-		if names := c.view.GlobalAliases(id); len(names) > 0 {
-			name = names[0]
-		}
+		name := cmp.Or(append(c.view.GlobalAliases(id), id.String())...)
 		out.Buckets[name] = used{u.Objects.Bytes, u.Objects.Count}
 		out.Objects, out.Size, out.BucketsCount = out.Objects+u.Objects.Count, out.Size+u.Objects.Bytes, out.BucketsCount+1
 	}

@@ -1,6 +1,7 @@
 package minioapi
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -75,11 +76,9 @@ func addUser(c *call) (any, error) {
 	if in.Policy != "" && (!c.caller.Administrates() || adminapi.ScopeOf(c.caller, "set-user-or-group-policy", nil) != adminapi.FullScope) {
 		return nil, errDenied
 	}
-	use := true
-	if in.Status != "" {
-		if use, err = parseStatus(in.Status); err != nil {
-			return nil, err
-		}
+	use, err := parseStatus(cmp.Or(in.Status, "enabled"))
+	if err != nil {
+		return nil, err
 	}
 	if err := c.Ops.IAM.SetUser(c.ctx, c.arg("accessKey"), in.SecretKey, !use); err != nil || in.Policy == "" {
 		return nil, err
