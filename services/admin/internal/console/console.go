@@ -9,7 +9,7 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
-	"io/fs"
+	"errors"
 	"mime"
 	"path"
 	"strings"
@@ -30,33 +30,26 @@ type File struct {
 // Files returns all static files by their path below /console/. The path of the main page is "".
 func Files() (map[string]*File, error) {
 	all := map[string]*File{}
-	err := fs.WalkDir(assets, "assets", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		text, err := assets.ReadFile(name)
+	entries, err := assets.ReadDir("assets")
+	for _, entry := range entries {
+		name := entry.Name()
+		text, err := assets.ReadFile("assets/" + name)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		var packed bytes.Buffer
-		z, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
-		if err != nil {
-			return err
-		}
-		if _, err := z.Write(text); err != nil {
-			return err
-		}
-		if err := z.Close(); err != nil {
-			return err
+		z, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // fails only for an invalid level
+		_, err = z.Write(text)
+		if err := errors.Join(err, z.Close()); err != nil {
+			return nil, err
 		}
 		sum := sha256.Sum256(text)
 		kind := mime.TypeByExtension(path.Ext(name))
 		if strings.HasSuffix(name, ".js") {
 			kind = "text/javascript; charset=utf-8" // overrides the system's MIME table, which may be wrong
 		}
-		all[strings.TrimPrefix(strings.TrimSuffix(name, "index.html"), "assets/")] = &File{kind, text, packed.Bytes(), `"` + hex.EncodeToString(sum[:8]) + `"`}
-		return nil
-	})
+		all[strings.TrimSuffix(name, "index.html")] = &File{kind, text, packed.Bytes(), `"` + hex.EncodeToString(sum[:8]) + `"`}
+	}
 	return all, err
 }
 

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -60,9 +61,6 @@ func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string
 	if a.Seconds < 0 || a.Seconds > maxSeconds {
 		return "", fault.New(fault.Invalid, "a presigned URL is valid for at most a week")
 	}
-	if a.Seconds == 0 {
-		a.Seconds = DefaultSeconds
-	}
 	query := url.Values{}
 	for name, value := range a.Query {
 		query.Set(name, value)
@@ -70,11 +68,8 @@ func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string
 	if origin != "" {
 		query.Set(OriginParam, origin)
 	}
-	query.Set("X-Amz-Expires", strconv.Itoa(a.Seconds))
-	path := "/"
-	if a.Bucket != "" {
-		path += escape(a.Bucket)
-	}
+	query.Set("X-Amz-Expires", strconv.Itoa(cmp.Or(a.Seconds, DefaultSeconds)))
+	path := "/" + escape(a.Bucket)
 	if a.Key != "" {
 		path += "/" + escape(a.Key)
 	}
@@ -92,9 +87,5 @@ func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string
 
 // escape percent-encodes an object key for an S3 path, and leaves its slashes unchanged.
 func escape(key string) string {
-	parts := strings.Split(key, "/")
-	for i, p := range parts {
-		parts[i] = strings.ReplaceAll(url.QueryEscape(p), "+", "%20")
-	}
-	return strings.Join(parts, "/")
+	return strings.NewReplacer("%2F", "/", "+", "%20").Replace(url.QueryEscape(key))
 }

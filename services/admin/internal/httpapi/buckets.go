@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/analyzer"
+	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
 	"hangar.example/hangar.git/services/admin/internal/wire"
@@ -115,11 +116,18 @@ func createBucket(c call, in adminv2.NewBucket) (none adminv2.BucketInfo, _ erro
 	return changed(c, b.ID, receipt, nil)
 }
 
-func deleteBucket(c call, _ nothing) (nothing, error) {
-	id, err := parseBucket(c.Query("id"))
-	if err != nil {
-		return nothing{}, err
+// onBucket adapts a handler that takes the bucket whose id is in a query parameter.
+func onBucket[In, Out any](p openapi.Parameter, do func(call, object.BucketID, In) (Out, error)) func(call, In) (Out, error) {
+	return func(c call, in In) (none Out, _ error) {
+		id, err := parseBucket(c.Query(p.Name))
+		if err != nil {
+			return none, err
+		}
+		return do(c, id, in)
 	}
+}
+
+func deleteBucket(c call, id object.BucketID, _ nothing) (nothing, error) {
 	return nothing{}, c.applied(c.s.ops.Buckets.DeleteBucket(c.ctx, id))
 }
 
@@ -144,11 +152,7 @@ func parseWebsite(w adminv2.WebsiteAccess) (none setting.Change, _ error) {
 	return fromS3("website", document)
 }
 
-func updateBucket(c call, in adminv2.BucketUpdate) (none adminv2.BucketInfo, _ error) {
-	id, err := parseBucket(c.Query("id"))
-	if err != nil {
-		return none, err
-	}
+func updateBucket(c call, id object.BucketID, in adminv2.BucketUpdate) (none adminv2.BucketInfo, _ error) {
 	var rules setting.Lifecycle
 	if b := c.s.ops.View().Bucket(id); b != nil {
 		rules = b.Lifecycle

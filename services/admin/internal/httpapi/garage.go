@@ -68,10 +68,10 @@ func (f fields) filter(v any) any {
 	case map[string]any:
 		values, isMap := f["{}"]
 		for name, inner := range v {
-			if known, ok := f[name]; ok && !isMap {
-				v[name] = known.filter(inner)
-			} else if isMap {
+			if isMap {
 				v[name] = values.filter(inner)
+			} else if known, ok := f[name]; ok {
+				v[name] = known.filter(inner)
 			} else {
 				delete(v, name)
 			}

@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 const tagReplication = "Replication"
@@ -18,9 +19,9 @@ func replicationOperations() []operation {
 	return []operation{
 		newest(read("ListReplicationTargets", tagReplication, "The replication targets of buckets. An extension.", listReplicationTargets, onlyBucket)),
 		newest(read("GetReplicationStatus", tagReplication, "The replication lag of each target, and the changes that failed. An extension.", getReplicationStatus, onlyBucket)),
-		write("SetReplicationTarget", tagReplication, "Tests and adds a replication target, or changes its credentials, bandwidth limit or rules. An extension.", setReplicationTarget, inBucket),
-		write("CompareReplicationTarget", tagReplication, "Starts to compare a target with its bucket, and to send the missing changes. An extension.", compareReplicationTarget, inBucket),
-		write("RemoveReplicationTarget", tagReplication, "Removes a target and its rules. Existing copies are kept. An extension.", removeReplicationTarget, inBucket),
+		write("SetReplicationTarget", tagReplication, "Tests and adds a replication target, or changes its credentials, bandwidth limit or rules. An extension.", onBucket(inBucket, setReplicationTarget), inBucket),
+		write("CompareReplicationTarget", tagReplication, "Starts to compare a target with its bucket, and to send the missing changes. An extension.", onBucket(inBucket, compareReplicationTarget), inBucket),
+		write("RemoveReplicationTarget", tagReplication, "Removes a target and its rules. Existing copies are kept. An extension.", onBucket(inBucket, removeReplicationTarget), inBucket),
 	}
 }
 
@@ -70,11 +71,7 @@ func getReplicationStatus(c call) (adminv2.ReplicationStatuses, error) {
 	return out, err
 }
 
-func setReplicationTarget(c call, in adminv2.ReplicationTargetChange) (none adminv2.ReplicationTargetSet, _ error) {
-	id, err := parseBucket(c.Query("bucketId"))
-	if err != nil {
-		return none, err
-	}
+func setReplicationTarget(c call, id object.BucketID, in adminv2.ReplicationTargetChange) (none adminv2.ReplicationTargetSet, _ error) {
 	if in.URL == "" && in.Name == "" {
 		return none, invalid("specify the url of a new target, or the name of an existing one")
 	}
@@ -87,18 +84,10 @@ func setReplicationTarget(c call, in adminv2.ReplicationTargetChange) (none admi
 	}, nil
 }
 
-func compareReplicationTarget(c call, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
-	id, err := parseBucket(c.Query("bucketId"))
-	if err != nil {
-		return done, err
-	}
+func compareReplicationTarget(c call, id object.BucketID, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
 	return done, c.applied(c.s.ops.Remotes.CompareRemote(c.ctx, id, in.Name, remotes.ComparisonOrder{Resolve: catalog.Resolution(in.Resolve), RestoredFrom: in.RestoredFrom}))
 }
 
-func removeReplicationTarget(c call, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
-	id, err := parseBucket(c.Query("bucketId"))
-	if err != nil {
-		return done, err
-	}
+func removeReplicationTarget(c call, id object.BucketID, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
 	return done, c.applied(c.s.ops.Remotes.RemoveRemote(c.ctx, id, in.Name, true))
 }

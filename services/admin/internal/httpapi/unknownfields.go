@@ -111,15 +111,12 @@ func checkNestedFields(v any, t reflect.Type, where string) error {
 			return nil
 		}
 		for _, name := range slices.Sorted(maps.Keys(v)) {
-			inner, ok := fields[name]
-			if !ok {
-				if _, ok := fieldsOf(sentBack[t])[name]; ok {
-					continue
+			if inner, ok := fields[name]; ok {
+				if err := checkNestedFields(v[name], inner, name); err != nil {
+					return err
 				}
+			} else if fieldsOf(sentBack[t])[name] == nil {
 				return unknownFieldError(where, name, fields)
-			}
-			if err := checkNestedFields(v[name], inner, name); err != nil {
-				return err
 			}
 		}
 	}

@@ -37,12 +37,8 @@ func describeLifecycle(r *setting.LifecycleRule) adminv2.LifecycleRule {
 	if out.Filter = (&adminv2.LifecycleFilter{Prefix: f.Prefix, LifecycleConditions: f}); conditions > 1 {
 		out.Filter = &adminv2.LifecycleFilter{And: &f}
 	}
-	if e := (adminv2.LifecycleExpiration{Days: nilIfZero(r.ExpireAfterDays), Date: nilIfZero(r.ExpireAt), Markers: r.ExpireMarkers}); e != (adminv2.LifecycleExpiration{}) {
-		out.Expiration = &e
-	}
-	if n := (adminv2.NoncurrentLifecycle{Days: nilIfZero(r.NoncurrentDays), Keep: nilIfZero(r.KeepNoncurrent)}); n != (adminv2.NoncurrentLifecycle{}) {
-		out.Noncurrent = &n
-	}
+	out.Expiration = nilIfZero(adminv2.LifecycleExpiration{Days: nilIfZero(r.ExpireAfterDays), Date: nilIfZero(r.ExpireAt), Markers: r.ExpireMarkers})
+	out.Noncurrent = nilIfZero(adminv2.NoncurrentLifecycle{Days: nilIfZero(r.NoncurrentDays), Keep: nilIfZero(r.KeepNoncurrent)})
 	if r.AbortUploadsAfterDays > 0 {
 		out.Abort = &adminv2.LifecycleAbort{DaysAfterInitiation: r.AbortUploadsAfterDays}
 	}
@@ -56,9 +52,7 @@ func describeRouting(rules []setting.RoutingRule) []adminv2.RoutingRule {
 	out := make([]adminv2.RoutingRule, len(rules))
 	for i, r := range rules {
 		out[i].Redirect = adminv2.RoutingRedirect{Host: nilIfZero(r.To.Host), Code: new(cmp.Or(r.To.Code, defaultRedirect)), Protocol: nilIfZero(r.To.Protocol), KeyPrefix: r.To.KeyPrefix, Key: r.To.Key}
-		if c := (adminv2.RoutingCondition{ErrorCode: nilIfZero(r.ErrorCode), Prefix: nilIfZero(r.KeyPrefix)}); c != (adminv2.RoutingCondition{}) {
-			out[i].Condition = &c
-		}
+		out[i].Condition = nilIfZero(adminv2.RoutingCondition{ErrorCode: nilIfZero(r.ErrorCode), Prefix: nilIfZero(r.KeyPrefix)})
 	}
 	return out
 }
