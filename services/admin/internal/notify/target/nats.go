@@ -182,7 +182,7 @@ func (b *natsTarget) Send(ctx context.Context, m Message) error {
 }
 
 // request publishes a message and waits for a stream's acknowledgement, ignoring replies from other
-// subscribers. If a stream rejects the message, the error is a *jetstream.APIError.
+// subscribers. If a stream rejects the message, the error wraps a *jetstream.APIError.
 func (b *natsTarget) request(ctx context.Context, conn *nats.Conn, message []byte) error {
 	replies, err := conn.SubscribeSync(conn.NewInbox())
 	if err != nil {
@@ -204,7 +204,7 @@ func (b *natsTarget) request(ctx context.Context, conn *nats.Conn, message []byt
 		switch {
 		case json.Unmarshal(reply.Data, &ack) != nil:
 		case ack.Error != nil && ack.Error.ErrorCode != 0:
-			return ack.Error
+			return fmt.Errorf("the stream did not accept the event: %w", ack.Error)
 		case ack.Stream != "":
 			return nil
 		}
@@ -214,11 +214,8 @@ func (b *natsTarget) request(ctx context.Context, conn *nats.Conn, message []byt
 // sendAcknowledged sends a message that a stream must acknowledge.
 func (b *natsTarget) sendAcknowledged(ctx context.Context, conn *nats.Conn, message []byte) error {
 	err := b.request(ctx, conn, message)
-	if err == nil {
-		return nil
-	}
-	if _, refused := errors.AsType[*jetstream.APIError](err); refused {
-		return fmt.Errorf("the stream did not accept the event: %w", err)
+	if _, refused := errors.AsType[*jetstream.APIError](err); err == nil || refused {
+		return err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -234,14 +231,11 @@ func (b *natsTarget) sendProbing(ctx context.Context, conn *nats.Conn, message [
 	waiting, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	err := b.request(waiting, conn, message)
-	_, refused := errors.AsType[*jetstream.APIError](err)
-	if err == nil || refused {
+	if _, refused := errors.AsType[*jetstream.APIError](err); err == nil || refused {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if b.delivery = acknowledged; refused {
-			return fmt.Errorf("the stream did not accept the event: %w", err)
-		}
-		return nil
+		b.delivery = acknowledged
+		return err
 	}
 	if err := conn.FlushWithContext(ctx); err != nil {
 		return err
