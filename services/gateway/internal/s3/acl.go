@@ -55,13 +55,7 @@ func (l acl) readers() objects.Readers {
 
 // objectGrants returns the ACL that corresponds to the stored group that may read an object.
 func objectGrants(readers objects.Readers) setting.ACL {
-	switch readers {
-	case objects.Everybody:
-		return cannedACLs["public-read"].grants
-	case objects.KeyHolders:
-		return cannedACLs["authenticated-read"].grants
-	}
-	return nil
+	return cannedACLs[cannedACLNames[readers]].grants
 }
 
 // cannedACLs are S3's canned ACLs, by name.
@@ -332,11 +326,7 @@ func (a *API) putBucketACL(c *call) (*httpd.Response, error) {
 	if len(list.grants) == 0 && len(c.bucket.ACL) == 0 {
 		return c.response(http.StatusOK, 0), nil
 	}
-	change, err := setting.Of("acl", list.grants)
-	if err != nil {
-		return nil, err
-	}
-	return a.applySettings(c, change, http.StatusOK)
+	return a.storeSetting(c, "acl", list.grants, http.StatusOK)
 }
 
 func (a *API) putObjectACL(c *call) (*httpd.Response, error) {

@@ -70,9 +70,5 @@ func (a *API) putAcceleration(c *call) (*httpd.Response, error) {
 	if err := checkFixed(doc.Status, string(setting.AccelerationSuspended), "Enabled", "Transfer Acceleration"); err != nil {
 		return nil, err
 	}
-	change, err := setting.Of("acceleration", setting.AccelerationSuspended)
-	if err != nil {
-		return nil, err
-	}
-	return a.applySettings(c, change, http.StatusOK)
+	return a.storeSetting(c, "acceleration", setting.AccelerationSuspended, http.StatusOK)
 }

@@ -54,15 +54,7 @@ func (a *API) postObject(x *exchange) (*httpd.Response, error) {
 	if err := a.refuseUnbuilt(c.bucket, c.headers); err != nil {
 		return nil, err
 	}
-	meta, err := c.metadata()
-	if err != nil {
-		return nil, err
-	}
-	with, err := a.newObjectAttributes(c)
-	if err != nil {
-		return nil, err
-	}
-	cond, err := c.writeConditions()
+	in, err := c.putInput()
 	if err != nil {
 		return nil, err
 	}
@@ -71,13 +63,26 @@ func (a *API) postObject(x *exchange) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := a.Store.Put(c.ctx, objects.PutInput{
-		Location: c.location(), Body: &sizedBody{Body: body, size: size}, Metadata: meta, Attributes: with, If: cond, Secret: c.sseKey})
+	in.Body = &sizedBody{Body: body, size: size}
+	info, err := a.Store.Put(c.ctx, in)
 	if err != nil {
 		return nil, err
 	}
 	c.recordEncryption(info.Sealed, info.Metadata.KeyName)
 	return c.postResponse(form.Fields, &info), nil
+}
+
+// putInput parses the metadata, attributes and preconditions of a file from a form or an archive.
+func (c *call) putInput() (in objects.PutInput, err error) {
+	in = objects.PutInput{Location: c.location(), Secret: c.sseKey}
+	if in.Metadata, err = c.metadata(); err != nil {
+		return in, err
+	}
+	if in.Attributes, err = c.api.newObjectAttributes(c); err != nil {
+		return in, err
+	}
+	in.If, err = c.writeConditions()
+	return in, err
 }
 
 // form reads the HTML form of a POST upload up to the start of the uploaded file.

@@ -65,21 +65,13 @@ func (a *API) deletePolicy(c *call) (*httpd.Response, error) {
 var noAccessBlock = code("NoSuchPublicAccessBlockConfiguration", http.StatusNotFound, "The public access block configuration was not found")
 
 func (a *API) deleteAccessBlock(c *call) (*httpd.Response, error) {
-	change, err := setting.Of("publicAccessBlock", setting.PublicAccessBlock{Removed: true})
-	if err != nil {
-		return nil, err
-	}
-	return a.applySettings(c, change, http.StatusNoContent)
+	return a.storeSetting(c, "publicAccessBlock", setting.PublicAccessBlock{Removed: true}, http.StatusNoContent)
 }
 
 var noOwnership = code("OwnershipControlsNotFoundError", http.StatusNotFound, "The bucket ownership controls were not found")
 
 func (a *API) deleteOwnership(c *call) (*httpd.Response, error) {
-	change, err := setting.Of("ownership", setting.OwnerRemoved)
-	if err != nil {
-		return nil, err
-	}
-	return a.applySettings(c, change, http.StatusNoContent)
+	return a.storeSetting(c, "ownership", setting.OwnerRemoved, http.StatusNoContent)
 }
 
 // getPolicyStatus reports whether the bucket's policy is public.

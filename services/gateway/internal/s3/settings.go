@@ -105,6 +105,15 @@ func (a *API) applySettings(c *call, change setting.Change, status int, more ...
 	return c.response(status, 1), nil
 }
 
+// storeSetting is like applySettings for a value that is not encoded yet.
+func (a *API) storeSetting(c *call, name string, value any, status int) (*httpd.Response, error) {
+	change, err := setting.Of(name, value)
+	if err != nil {
+		return nil, err
+	}
+	return a.applySettings(c, change, status)
+}
+
 // forEachHeaderField calls the given function for each field of doc that has the struct tag
 // `header`.
 func forEachHeaderField(doc any, do func(name string, v reflect.Value)) {

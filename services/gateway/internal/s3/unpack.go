@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -61,7 +62,6 @@ func (r *request) unpacks() bool { return strings.EqualFold(r.header(hdrUnpack),
 // extraction stores the files of one archive as objects.
 type extraction struct {
 	*call
-	a            *API
 	headers      sigv4.Headers // applied to every object
 	prefix       string
 	ignoreErrors bool
@@ -88,20 +88,14 @@ func (a *API) unpack(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	u := &extraction{call: c, a: a, ignoreErrors: strings.EqualFold(c.header(hdrIgnoreErrors), "true"), writing: map[string]bool{}}
+	u := &extraction{call: c, ignoreErrors: strings.EqualFold(c.header(hdrIgnoreErrors), "true"), writing: map[string]bool{}}
 	if u.prefix = strings.Trim(c.header(hdrUnpackPrefix), "/"); u.prefix != "" {
 		u.prefix += "/"
 	}
-	for _, h := range c.headers {
-		if !isArchiveHeader(h.Name) {
-			u.headers = append(u.headers, h)
-		}
-	}
+	u.headers = slices.DeleteFunc(slices.Clone(c.headers), func(h sigv4.Header) bool { return isArchiveHeader(h.Name) })
 	u.work.SetLimit(smallFileCount)
 	err = u.storeFiles(from)
-	if failed := u.work.Wait(); err == nil {
-		err = failed
-	}
+	err = cmp.Or(err, u.work.Wait())
 	if n := u.skipped.Load(); n > maxLoggedFiles {
 		a.Log.WarnContext(c.ctx, "more files of an archive were not stored", "request", c.req.ID, "files", n-maxLoggedFiles)
 	}
@@ -205,7 +199,7 @@ func (u *extraction) recordResult(key string, err error) error {
 		return err
 	}
 	if u.skipped.Add(1) <= maxLoggedFiles {
-		u.a.Log.LogAttrs(u.ctx, slog.LevelWarn, "skipped a file of an archive, as the client asked to ignore errors",
+		u.api.Log.LogAttrs(u.ctx, slog.LevelWarn, "skipped a file of an archive, as the client asked to ignore errors",
 			slog.String("request", u.req.ID), slog.String("key", key), slog.Any("error", err))
 	}
 	return nil
@@ -236,7 +230,7 @@ func (u *extraction) fileCall(key string, f *archive.File) (*call, error) {
 	if err := one.parseClientKeys(); err != nil {
 		return nil, err
 	}
-	return one, u.a.refuseUnbuilt(u.bucket, one.headers)
+	return one, u.api.refuseUnbuilt(u.bucket, one.headers)
 }
 
 // put authorizes and stores one file.
@@ -250,29 +244,20 @@ func (u *extraction) put(key string, f *archive.File, from io.Reader) error {
 	if err := one.resource.withLookupErr(right.Object(u.ctx, acts...)); err != nil {
 		return err
 	}
-	meta, err := one.metadata()
-	if err != nil {
-		return err
-	}
-	with, err := u.a.newObjectAttributes(one)
-	if err != nil {
-		return err
-	}
-	cond, err := one.writeConditions()
+	in, err := one.putInput()
 	if err != nil {
 		return err
 	}
 	if !u.identity.Payload.Proven() {
-		if err := u.checkLockChecksum(&with); err != nil {
+		if err := u.checkLockChecksum(&in.Attributes); err != nil {
 			return err
 		}
 	}
-	body, err := content.New(content.Source{Reader: from, Length: f.Size, Limit: maxPutBytes})
+	in.Body, err = content.New(content.Source{Reader: from, Length: f.Size, Limit: maxPutBytes})
 	if err != nil {
 		return err
 	}
-	info, err := u.a.Store.Put(metaapi.WithAdmission(u.ctx, right), objects.PutInput{
-		Location: one.location(), Body: body, Metadata: meta, Attributes: with, If: cond, Secret: one.sseKey})
+	info, err := u.api.Store.Put(metaapi.WithAdmission(u.ctx, right), in)
 	u.recordEncryption(info.Sealed, info.Metadata.KeyName)
 	return err
 }
