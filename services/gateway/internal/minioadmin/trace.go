@@ -201,15 +201,13 @@ func (t *Trace) remove(f *follower) {
 // Read implements io.Reader.
 func (f *follower) Read(p []byte) (int, error) {
 	if len(f.rest) == 0 {
-		wait := time.NewTimer(heartbeat)
-		defer wait.Stop()
 		select {
 		case line, ok := <-f.lines:
 			if !ok {
 				return 0, io.EOF
 			}
 			f.rest = line
-		case <-wait.C:
+		case <-time.After(heartbeat):
 			f.rest = []byte(" ") // JSON parsers skip white space
 		case <-f.ctx.Done():
 			return 0, io.EOF

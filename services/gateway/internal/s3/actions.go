@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -53,10 +54,7 @@ var versionActions = map[string]string{
 // actionOf returns the policy action of an operation. The parameter `version` is true if the
 // request has a version id.
 func actionOf(op string, version bool) string {
-	name := op
-	if other, ok := actions[op]; ok {
-		name = other
-	}
+	name := cmp.Or(actions[op], op)
 	if other, ok := versionActions[name]; ok && version {
 		name = other
 	}

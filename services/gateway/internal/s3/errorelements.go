@@ -89,8 +89,7 @@ func (r *request) addErrorDetails(e *webapi.Error, err error) {
 		at.scope() == onBucket && (e.Status == http.StatusNotFound || e.Status == http.StatusConflict):
 		addErrorElement(e, "BucketName", at.bucket)
 	}
-	var refused *sigv4.Refusal
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*sigv4.Refusal](err); ok {
 		for _, el := range refused.Elements {
 			addErrorElement(e, el.Name, el.Value)
 		}

@@ -39,17 +39,15 @@ func (a *API) serveWithKeepAlive(c *call, do slowOperation) (*httpd.Response, er
 	ctx, cancel := context.WithCancel(c.ctx)
 	done := make(chan slowResult, 1)
 	go func() { done <- a.runRecovering(ctx, c, do) }()
-	timer := time.NewTimer(earlyResponseAfter)
-	defer timer.Stop()
 	select {
 	case out := <-done:
 		cancel()
 		return out.resp, out.err
-	case <-timer.C:
+	case <-time.After(earlyResponseAfter):
 	}
 	resp := c.response(http.StatusOK, 1)
 	resp.Set(hdrContentType, xmlType)
-	resp.Stream, resp.Length = &keepAliveReader{a: a, c: c, cancel: cancel, done: done, rest: []byte(s3xml.Declaration)}, -1
+	resp.Stream, resp.Length = &keepAliveReader{c: c, cancel: cancel, done: done, rest: []byte(s3xml.Declaration)}, -1
 	return resp, nil
 }
 
@@ -69,7 +67,6 @@ func (a *API) runRecovering(ctx context.Context, c *call, do slowOperation) (out
 // keepAliveReader is a response body that yields spaces until the operation has finished, and then
 // yields the operation's result.
 type keepAliveReader struct {
-	a      *API
 	c      *call
 	cancel context.CancelFunc
 	done   chan slowResult // nil once the result has been received
@@ -82,16 +79,14 @@ func (r *keepAliveReader) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	if len(r.rest) == 0 {
-		timer := time.NewTimer(keepAliveInterval)
-		defer timer.Stop()
 		select {
 		case out := <-r.done:
 			r.done = nil
 			if out.err != nil {
-				out.resp = r.a.answer(&exchange{r.c.request, r.c.caller, r.c}, out.err)
+				out.resp = r.c.api.answer(&exchange{r.c.request, r.c.caller, r.c}, out.err)
 			}
 			r.rest = bytes.TrimPrefix(out.resp.Body, []byte(s3xml.Declaration))
-		case <-timer.C:
+		case <-time.After(keepAliveInterval):
 			r.rest = []byte{' '}
 		}
 	}

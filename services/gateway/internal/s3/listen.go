@@ -90,23 +90,18 @@ func (l *listener) Read(p []byte) (int, error) {
 			l.checked, l.rest = time.Now(), []byte(emptyRecords)
 			break
 		}
-		wait := time.NewTimer(time.Until(l.checked.Add(heartbeat)))
 		select {
 		case e, ok := <-l.watcher.Changes:
 			if !ok {
-				wait.Stop()
 				return 0, io.EOF
 			}
 			if l.rest = l.line(&e); l.rest != nil && l.c.revoked() {
-				wait.Stop()
 				return 0, io.EOF
 			}
-		case <-wait.C:
+		case <-time.After(time.Until(l.checked.Add(heartbeat))):
 		case <-l.ctx.Done():
-			wait.Stop()
 			return 0, io.EOF
 		}
-		wait.Stop()
 	}
 	n := copy(p, l.rest)
 	l.rest = l.rest[n:]

@@ -175,8 +175,7 @@ func (c *call) bypass() (bool, error) {
 
 // may reports whether the caller may also perform the given read operation on the object.
 func (c *caller) may(op string) bool {
-	act := c.resource.act(op, access.Read)
-	return c.admission.May(access.Ask{Bucket: c.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts})
+	return c.admission.May(c.asking(c.resource, op, access.Read))
 }
 
 // requestedLock returns the legal hold and the retention that the request sets, or zero values if
@@ -265,13 +264,9 @@ func pacificTime(t time.Time) string {
 	return t.Format("Mon Jan 02 15:04:05 MST 2006")
 }
 
-type holdDocument struct {
-	Status string `xml:"Status"`
-}
-
 // holdBody parses the body of PutObjectLegalHold.
 func (c *caller) holdBody() (objects.Hold, error) {
-	var doc holdDocument
+	var doc statusDocument
 	if err := c.document(s3xml.Strict("LegalHold", &doc)); err != nil {
 		return objects.Unheld, err
 	}

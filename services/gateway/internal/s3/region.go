@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"slices"
@@ -43,10 +44,7 @@ func (a *API) isRegion(name string) bool {
 }
 
 func (a *API) getBucketLocation(c *call) (*httpd.Response, error) {
-	at := string(c.bucket.Location)
-	if at == "" {
-		at = a.Region
-	}
+	at := cmp.Or(string(c.bucket.Location), a.Region)
 	x := s3xml.New()
 	if at == oldestRegion { // S3 reports us-east-1 as an empty element
 		x.Raw(`<LocationConstraint xmlns="` + s3xml.Namespace + `"/>`)

@@ -103,11 +103,10 @@ func (r *request) checkOverrides() error {
 
 // checkVersion rejects a malformed versionId parameter.
 func (r *request) checkVersion() error {
-	v, ok := r.query.lookup("versionId")
-	if !ok {
-		return nil
+	if v, ok := r.query.lookup("versionId"); ok {
+		return validVersion(v)
 	}
-	return validVersion(v)
+	return nil
 }
 
 func validVersion(v string) error {

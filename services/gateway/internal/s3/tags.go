@@ -34,26 +34,18 @@ func (r *request) headerTags() ([]objects.Tag, error) {
 			continue // S3 ignores a superfluous '&'
 		}
 		name, value, _ := strings.Cut(pair, "=")
+		ambiguous := strings.Contains(value, "=") // a pair with two equal signs
 		key, err := url.QueryUnescape(name)
 		if err == nil {
-			value, err = url.QueryUnescape(rejectSecondEquals(value))
+			value, err = url.QueryUnescape(value)
 		}
-		if err != nil || slices.ContainsFunc(tags, func(t setting.Tag) bool { return t.Key == key }) {
+		if err != nil || ambiguous || slices.ContainsFunc(tags, func(t setting.Tag) bool { return t.Key == key }) {
 			return nil, badArgument(hdrTagging, text,
 				"The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded URL query parameters without tag name duplicates.")
 		}
 		tags = append(tags, setting.Tag{Key: key, Value: value})
 	}
 	return objectTags(tags)
-}
-
-// rejectSecondEquals replaces a tag value that contains '=' with an invalid escape, so that
-// unescaping fails. A key=value pair with two equal signs is ambiguous.
-func rejectSecondEquals(value string) string {
-	if strings.Contains(value, "=") {
-		return "%"
-	}
-	return value
 }
 
 // objectTags validates tags for an object, and converts them to the type objects.Tag.
