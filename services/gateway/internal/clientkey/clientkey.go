@@ -32,10 +32,10 @@ func New(secret []byte) (*Key, error) {
 }
 
 // Generate returns a random data key for one object.
-func Generate() (*Key, error) {
-	secret := make([]byte, Bytes)
-	rand.Read(secret) // never fails
-	return New(secret)
+func Generate() *Key {
+	k := new(Key)
+	rand.Read(k.secret[:]) // never fails
+	return k
 }
 
 // Secret returns the raw key, so that a generated key can be wrapped and stored.

@@ -2,8 +2,8 @@ package objects
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"io"
 
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -92,13 +92,7 @@ func (s *Service) needsReencryption(in CopyInput, f found) bool {
 // copyReencrypted copies an object by reading its content and writing it again with the target's
 // encryption.
 func (s *Service) copyReencrypted(ctx context.Context, in CopyInput, f found) (Info, error) {
-	a := in.Checksum
-	if a == "" {
-		a = algorithms[f.head.Checksum]
-	}
-	if a == "" {
-		a = CRC64NVME
-	}
+	a := cmp.Or(in.Checksum, algorithms[f.head.Checksum], CRC64NVME)
 	r, err := s.open(ctx, in.Source, &f, 0, f.head.Size)
 	if err != nil {
 		return Info{}, contentGone(err)
@@ -119,5 +113,3 @@ func (s *Service) copyReencrypted(ctx context.Context, in CopyInput, f found) (I
 func (c *WriteConditions) isSource(now *record.ObjectHead) bool {
 	return now != nil && now.Version == c.source.Version && (c.newTags || now.Tags == c.source.Tags)
 }
-
-var _ io.Reader = (*lookaheadBody)(nil)

@@ -53,11 +53,7 @@ func ownersOf(at Location, v object.VersionID, body record.ObjectBody) (all []bl
 // rewrite writes an encrypted copy of the content under the given content id, verifies the copy,
 // and sets j.head and j.row.
 func (j *reencryption) rewrite(ctx context.Context, plain record.ObjectBody, version object.VersionID) error {
-	k, err := clientkey.Generate()
-	if err != nil {
-		return err
-	}
-	as, head, body := cipher{Key: k, managed: true}, j.old, plain
+	as, head, body := cipher{Key: clientkey.Generate(), managed: true}, j.old, plain
 	head.Version = version
 	r, err := j.read(ctx, found{head: j.old, body: plain})
 	if err != nil {

@@ -73,10 +73,7 @@ func (s *Service) planEncryption(at Location, v object.VersionID, m Metadata, cl
 	if client != nil || m.KeyName == "" && !s.Seals() {
 		return c, nil
 	}
-	k, err := clientkey.Generate()
-	if err != nil {
-		return c, err
-	}
+	k := clientkey.Generate()
 	c.cipher = cipher{k, true, m.KeyName}
 	c.metadata, err = s.sealMetadata(at, v, c.metadata, k)
 	return c, err

@@ -21,11 +21,15 @@ var sealWorlds bool
 
 func ring(t testing.TB, keys ...sealkey.Key) *seal.Ring {
 	t.Helper()
-	r, err := seal.NewRing(keys)
-	if err != nil {
-		t.Fatal(err)
+	if len(keys) == 0 {
+		return nil
 	}
-	return r
+	var lines []sealkey.Line
+	for _, k := range keys {
+		lines = append(lines, sealkey.Line{ID: k.ID(), Key: &k})
+	}
+	opened := sealkey.Open(lines, nil)
+	return seal.Follow(func() *sealkey.Ring { return opened })
 }
 
 // sealedBlock enables encryption in cfg, and returns the encryption overhead of a small block in
@@ -33,10 +37,7 @@ func ring(t testing.TB, keys ...sealkey.Key) *seal.Ring {
 func sealedBlock(t testing.TB, cfg *Config) int64 {
 	t.Helper()
 	cfg.Seals = ring(t, sealkey.New())
-	k, err := clientkey.Generate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	k := clientkey.Generate()
 	return int64(k.CiphertextSize(1) - 1)
 }
 

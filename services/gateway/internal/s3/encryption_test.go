@@ -18,10 +18,9 @@ import (
 // for encryption are rejected while encryption at rest is not enabled.
 func TestServerSideEncryption(t *testing.T) {
 	const name = "X-Amz-Server-Side-Encryption"
-	ring, err := seal.NewRing([]sealkey.Key{sealkey.New()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	root := sealkey.New()
+	keys := sealkey.Open([]sealkey.Line{{ID: root.ID(), Key: &root}}, nil)
+	ring := seal.Follow(func() *sealkey.Ring { return keys })
 	late := fault.New(fault.NotImplemented, "some process is too old")
 	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{
 		Seals: ring, Sealing: func() bool { return late == nil }, MinPartBytes: 1,

@@ -62,20 +62,6 @@ func newMaster(secret []byte) (*master, error) {
 // Follow returns a Ring that calls the given function to get the process's current master keys.
 func Follow(keys func() *sealkey.Ring) *Ring { return &Ring{keys: keys} }
 
-// NewRing returns a Ring with only root keys, of which the first encrypts new data. It returns nil
-// if keys is empty.
-func NewRing(keys []sealkey.Key) (*Ring, error) {
-	if len(keys) == 0 {
-		return nil, nil //nolint:nilnil // the nil Ring has no keys
-	}
-	var lines []sealkey.Line
-	for _, k := range keys {
-		lines = append(lines, sealkey.Line{ID: k.ID(), Key: &k})
-	}
-	ring := sealkey.Open(lines, nil)
-	return Follow(func() *sealkey.Ring { return ring }), nil
-}
-
 var noKeys = sealkey.Open(nil, nil)
 
 // Keys returns the current keys. The result is never nil.
