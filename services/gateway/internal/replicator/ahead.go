@@ -38,9 +38,8 @@ var (
 
 // restored reports whether the bucket was restored from a backup, and no full comparison with the
 // target has yet confirmed that the target has no newer data.
-func (s *session) restored() (yes bool) {
-	s.withState(func(state *replication.State) { yes = s.remote.RestoredRound != state.Reconciled })
-	return yes && s.remote.RestoredRound != 0
+func (s *session) restored() bool {
+	return s.remote.RestoredRound != 0 && s.remote.RestoredRound != s.snapshot().Reconciled
 }
 
 // resolution returns the current policy for newer data at the target. An operator's choice of

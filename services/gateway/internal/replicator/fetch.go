@@ -39,7 +39,7 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 		return errors.New("versioning is suspended: enable it, so that the bucket can keep both versions")
 	case j.versions && known:
 		in.Replica = &objects.Replica{ID: id, Modified: from.modified, ETag: atTarget.ETag, Imported: !j.mutual()}
-		ctx = j.withTargetAsOrigin(ctx)
+		ctx = replication.WithOrigin(ctx, j.snapshot().Target)
 	case j.versions:
 	case replaces == nil:
 		in.If.IfNoneMatchAny = true
@@ -81,12 +81,6 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 // 0. The read fails if the ETag has changed.
 func (j *job) download(ctx context.Context, atTarget *remote.Head, part int) (*remote.Download, error) {
 	return j.target.Get(ctx, remote.Selection{Key: j.key, VersionID: atTarget.ID, ETag: atTarget.ETag, Span: remote.Span{Part: part}})
-}
-
-func (j *job) withTargetAsOrigin(ctx context.Context) context.Context {
-	var target replication.Identity
-	j.withState(func(state *replication.State) { target = state.Target })
-	return replication.WithOrigin(ctx, target)
 }
 
 // fetchParts copies a multipart object from the target with the same parts, so that the ETag stays

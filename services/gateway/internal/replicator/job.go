@@ -232,11 +232,9 @@ func (j *job) handleResult(ctx context.Context, c replication.Change, err error)
 	case errors.Is(err, errZeroLimit):
 		return err
 	}
-	if _, ahead := errors.AsType[aheadError](err); ahead {
+	if _, c.Ahead = errors.AsType[aheadError](err); c.Ahead {
 		j.ahead++
-		c.Ahead, j.rejected = true, true
-	} else {
-		c.Ahead = false
+		j.rejected = true
 	}
 	if incomplete(err) { // the content has arrived, so the retry must set the tags and the lock
 		c.Kind, j.rejected = replication.Altered, true

@@ -210,8 +210,7 @@ func (s *session) probeTarget(ctx context.Context, age time.Duration) error {
 	if s.probedAt.After(oldest) {
 		return nil
 	}
-	var last replication.Mode
-	s.withState(func(state *replication.State) { last = state.Mode })
+	last := s.snapshot().Mode
 	can, err := s.target.Examine(ctx, s.rules[0].Prefix, last == replication.Replicas || last == replication.History)
 	if err != nil {
 		return err
@@ -292,21 +291,22 @@ func (s *session) replicatesBack(can *remote.Abilities) bool {
 // cameFromTarget reports whether a change was replicated from the target itself, and so must not be
 // sent back. If the stores do not identify themselves, every replicated change is assumed to come
 // from a target that replicates back.
-func (s *session) cameFromTarget(c replication.Change) (yes bool) {
-	s.withState(func(state *replication.State) {
-		if c.Origin == "" || c.Origin == replication.Foreign {
-			yes = state.Mutual && (c.Origin == "" || state.Target == replication.Foreign)
-		} else {
-			yes = c.Origin == state.Target
-		}
-	})
-	return yes && c.Replica
+func (s *session) cameFromTarget(c replication.Change) bool {
+	state := s.snapshot()
+	if c.Origin == "" || c.Origin == replication.Foreign {
+		return c.Replica && state.Mutual && (c.Origin == "" || state.Target == replication.Foreign)
+	}
+	return c.Replica && c.Origin == state.Target
 }
 
-func (s *session) mutual() (yes bool) {
-	s.withState(func(state *replication.State) { yes = state.Mutual })
-	return yes
+// snapshot returns a shallow copy of the replication state. Use withState to follow its pointers.
+func (s *session) snapshot() replication.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state
 }
+
+func (s *session) mutual() bool { return s.snapshot().Mutual }
 
 // due reports whether a full comparison is due, and whether a retry of failed changes is due.
 func (s *session) due() (comparison, retry bool) {
