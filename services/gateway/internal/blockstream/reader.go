@@ -2,6 +2,7 @@ package blockstream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -230,9 +231,7 @@ func (r *reader) Close() error {
 func (r *reader) finish(err error) error {
 	r.cancel()
 	r.ended()
-	if r.err == nil {
-		r.err = err
-	}
+	r.err = cmp.Or(r.err, err)
 	r.release()
 	return r.err
 }

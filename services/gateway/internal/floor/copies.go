@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
+
+	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 )
 
 const (
@@ -55,13 +57,9 @@ func (c *copier) copy(to io.Writer, body io.Reader) (n int64, err error) {
 	}
 	defer func() { err = errors.Join(err, c.releasePiece(piece)) }()
 	for ended := false; !ended; {
-		filled := 0
-		for filled < len(piece) && !ended {
-			got, err := body.Read(piece[filled:])
-			if ended = err == io.EOF; err != nil && !ended { //nolint:errorlint // a wrapped EOF is no end
-				return n, err
-			}
-			filled += got
+		var filled int
+		if filled, ended, err = blockstream.Fill(body, piece); err != nil {
+			return n, err
 		}
 		if _, err := to.Write(piece[:(filled+pageBytes-1)/pageBytes*pageBytes]); err != nil {
 			return n, err

@@ -3,6 +3,7 @@
 package htmlform
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"mime"
@@ -53,7 +54,7 @@ func Read(contentType string, body io.Reader) (*Form, error) {
 			return nil, ErrNoFile
 		}
 		if err != nil {
-			return nil, head.failure()
+			return nil, cmp.Or(head.err, ErrMalformed)
 		}
 		kind, about, err := mime.ParseMediaType(part.Header.Get("Content-Disposition"))
 		if err != nil || kind != "form-data" {
@@ -70,7 +71,7 @@ func Read(contentType string, body io.Reader) (*Form, error) {
 		}
 		value, err := io.ReadAll(part)
 		if err != nil {
-			return nil, head.failure()
+			return nil, cmp.Or(head.err, ErrMalformed)
 		}
 		if before, ok := form.Fields[name]; ok {
 			value = append([]byte(before+","), value...)
@@ -135,12 +136,4 @@ func (h *fieldReader) Read(p []byte) (n int, err error) {
 		h.err = err
 	}
 	return n, err
-}
-
-// failure returns the read error that stopped the form, or else ErrMalformed.
-func (h *fieldReader) failure() error {
-	if h.err != nil {
-		return h.err
-	}
-	return ErrMalformed
 }

@@ -80,23 +80,18 @@ func Cluster(gathered []*dto.MetricFamily, buckets []Bucket) []*dto.MetricFamily
 		}
 		all = append(all, f)
 	}
+	total := func(name, help string, value int64) *dto.MetricFamily {
+		return family(name, help, gauge, newMetric(gauge, float64(value), "", ""))
+	}
 	var objects, held int64
 	for _, b := range buckets {
 		objects, held = objects+b.Objects, held+b.Bytes
 	}
-	for _, m := range []struct {
-		name, help string
-		value      int64
-	}{
-		{"minio_cluster_bucket_total", "Buckets.", int64(len(buckets))},
-		{"minio_cluster_usage_object_total", "Objects in all buckets.", objects},
-		{"minio_cluster_usage_total_bytes", "Bytes in all buckets.", held},
-	} {
-		f := family(m.name, m.help, gauge)
-		f.Metric = []*dto.Metric{newMetric(gauge, float64(m.value), "", "")}
-		all = append(all, f)
-	}
-	return sorted(all)
+	return sorted(append(all,
+		total("minio_cluster_bucket_total", "Buckets.", int64(len(buckets))),
+		total("minio_cluster_usage_object_total", "Objects in all buckets.", objects),
+		total("minio_cluster_usage_total_bytes", "Bytes in all buckets.", held),
+	))
 }
 
 // Buckets returns the usage metrics of each bucket.
@@ -143,8 +138,8 @@ func sum(f *dto.MetricFamily, m metric) map[string]float64 {
 	return sums
 }
 
-func family(name, help string, kind dto.MetricType) *dto.MetricFamily {
-	return &dto.MetricFamily{Name: proto.String(name), Help: proto.String(help), Type: kind.Enum()}
+func family(name, help string, kind dto.MetricType, series ...*dto.Metric) *dto.MetricFamily {
+	return &dto.MetricFamily{Name: proto.String(name), Help: proto.String(help), Type: kind.Enum(), Metric: series}
 }
 
 func newMetric(kind dto.MetricType, value float64, name, label string) *dto.Metric {

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -61,12 +62,7 @@ func (r *Replica) withIdentity(a record.Attributes) record.Attributes {
 // replica's.
 func (r *Replica) setOrigin(h *record.ObjectHead) {
 	h.Modified, h.Replica = r.Modified.Truncate(time.Millisecond).UTC(), !r.Imported
-	if h.Serial == 0 {
-		h.Serial = r.Order
-	}
-	if h.Serial == 0 {
-		h.Serial = uint64(max(r.Modified.UnixMicro(), 1))
-	}
+	h.Serial = cmp.Or(h.Serial, r.Order, uint64(max(r.Modified.UnixMicro(), 1)))
 	if md5, parts, ok := parseETag(r.ETag); ok && parts == h.Parts {
 		h.MD5 = md5
 	}

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 
@@ -75,9 +76,7 @@ func (s *Service) SealOld(ctx context.Context, at Location, head []byte, p Pace)
 			return err
 		}
 		for _, h := range heads {
-			if err := s.sealVersion(ctx, at, h, p); err != nil {
-				failed = err
-			}
+			failed = cmp.Or(s.sealVersion(ctx, at, h, p), failed)
 			if err := p.Rest(ctx); err != nil {
 				return err
 			}

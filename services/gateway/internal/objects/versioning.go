@@ -206,7 +206,7 @@ func (s *Service) deleteVersion(ctx context.Context, at Location, cond WriteCond
 				return err
 			}
 		}
-		if d = removeVersion(c, at, at.VersionID, cond.Bypass); d.Err == nil && d.VersionID == "" {
+		if d = removeVersion(c, at.VersionID, cond.Bypass); d.Err == nil && d.VersionID == "" {
 			return errNoChange
 		}
 		return d.Err
@@ -225,7 +225,7 @@ func (s *Service) DeleteVersions(ctx context.Context, at Location, ids []string,
 		_, err = s.change(ctx, at, func(c *versions.Change) error {
 			changed := false
 			for i, id := range ids {
-				all[i] = removeVersion(c, at, id, bypass)
+				all[i] = removeVersion(c, id, bypass)
 				changed = changed || all[i].Err == nil && all[i].VersionID != ""
 			}
 			if !changed {
@@ -245,22 +245,19 @@ func (s *Service) DeleteVersions(ctx context.Context, at Location, ids []string,
 
 // removeVersion removes a version permanently. A missing version is not an error, and leaves
 // VersionID empty.
-func removeVersion(c *versions.Change, at Location, id string, bypass bool) (d Deleted) {
-	at.VersionID = id
+func removeVersion(c *versions.Change, id string, bypass bool) Deleted {
 	name, ok := record.ParseVersionName(id)
 	if !ok {
-		d.Err = invalidVersion(id)
-		return d
+		return Deleted{Err: invalidVersion(id)}
 	}
 	gone, err := c.Remove(name, bypass)
 	switch {
 	case errors.Is(err, versions.ErrNoSuchVersion):
+		return Deleted{}
 	case err != nil:
-		d.Err = err
-	default:
-		d.VersionID, d.Marker = id, gone.Marker
+		return Deleted{Err: err}
 	}
-	return d
+	return Deleted{VersionID: id, Marker: gone.Marker}
 }
 
 // CheckVersion returns an error if id is not a well-formed version id.

@@ -111,8 +111,7 @@ func (w *Worker) assignment() *catalog.Backlog {
 
 func (w *Worker) publish() {
 	w.state.Steps++
-	now := w.state
-	w.published.Store(&now)
+	w.published.Store(new(w.state))
 }
 
 // throttle pauses for the time worked since the last pause, multiplied by the worker's throttling

@@ -1,6 +1,7 @@
 package sigv4
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha1"
 	"crypto/subtle"
@@ -67,9 +68,7 @@ func (s *scratch) readVersion2Params(r *Request) (*claim, error) {
 // authentication.
 func (s *scratch) finishVersion2(r *Request, c *claim) {
 	c.token = s.version2Header(r, c, "x-amz-security-token")
-	if c.payload = s.version2Header(r, c, "x-amz-content-sha256"); c.payload == "" {
-		c.payload = UnsignedPayload
-	}
+	c.payload = cmp.Or(s.version2Header(r, c, "x-amz-content-sha256"), UnsignedPayload)
 }
 
 // version2Header returns a header as the signature covers it: all its values joined with commas.
@@ -133,9 +132,7 @@ func (s *scratch) version2Matches(r *Request, c *claim, secret string) (toSign s
 	head := s.version2Head(r, c)
 	for _, resource := range s.version2Resources(r, c) {
 		text := head + resource
-		if toSign == "" {
-			toSign = text
-		}
+		toSign = cmp.Or(toSign, text)
 		if subtle.ConstantTimeCompare([]byte(version2Sign(secret, text)), []byte(c.signature)) == 1 {
 			return toSign, true
 		}

@@ -3,6 +3,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"html"
 	"net"
@@ -201,23 +202,15 @@ func (s *Sites) redirect(r *httpd.Request, to setting.Redirect, prefix, key stri
 	case to.KeyPrefix != nil:
 		key = *to.KeyPrefix + strings.TrimPrefix(key, prefix)
 	}
-	status, host, protocol := to.Code, to.Host, to.Protocol
-	if status == 0 {
-		status = http.StatusMovedPermanently
+	protocol := "http"
+	if r.TLS || strings.EqualFold(r.Header("X-Forwarded-Proto"), "https") {
+		protocol = "https"
 	}
-	if host == "" {
-		host = r.Host
-	}
-	if protocol == "" {
-		if protocol = "http"; r.TLS || strings.EqualFold(r.Header("X-Forwarded-Proto"), "https") {
-			protocol = "https"
-		}
-	}
-	at := protocol + "://" + host + "/" + escape(key)
+	at := cmp.Or(to.Protocol, protocol) + "://" + cmp.Or(to.Host, r.Host) + "/" + escape(key)
 	if r.RawQuery != "" && to.Key == nil {
 		at += "?" + r.RawQuery
 	}
-	return redirectResponse(status, at)
+	return redirectResponse(cmp.Or(to.Code, http.StatusMovedPermanently), at)
 }
 
 // followObjectRedirect replaces resp with a redirect if the object has a redirect target.
@@ -248,12 +241,7 @@ func (s *Sites) bucketOf(host string) string {
 		host = h
 	}
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
-	if s.RootDomain != "" {
-		if name, ok := strings.CutSuffix(host, s.RootDomain); ok {
-			return name
-		}
-	}
-	return host
+	return strings.TrimSuffix(host, s.RootDomain)
 }
 
 func (s *Sites) withCORS(r *httpd.Request, b *catalog.Bucket, resp *httpd.Response) *httpd.Response {
