@@ -202,6 +202,9 @@ func New(cfg Config, deps Deps) (*Gateway, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if deps.Now == nil {
+		deps.Now = time.Now
+	}
 	g := &Gateway{cfg: cfg, deps: deps, ready: make(chan struct{}), watch: watch.NewHub(deps.Bus)}
 	g.seals = seal.Follow(g.keys)
 	g.trace.Node, _ = os.Hostname() // it is for people
@@ -271,7 +274,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 			return errors.Join(err, ln.Close())
 		}
 		conf = g.manageCertificates(ctx, group, conf, seen)
-		handler := g.held(ctx, edge{api, g.tokens(seen), g.health(), g.metrics(), g.admin(seen), console{g.cfg.ConsolePort, g.cfg.ConsoleURL}})
+		handler := g.held(ctx, edge{api, g.tokens(seen), g, g.admin(seen), console{g.cfg.ConsolePort, g.cfg.ConsoleURL}})
 		server := httpd.New(httpd.Config{
 			MaxRequests: g.cfg.MaxRequests, StallTimeout: g.cfg.StallTimeout, Grace: g.cfg.Grace, TLS: g.forwarding.start(conf),
 		}, pointInTimeEdge{forwardedEdge{handler, &g.forwarding}, g}, log)

@@ -251,11 +251,11 @@ func TestHealthAsMinIO(t *testing.T) {
 	check(t, err)
 	var cfg Config
 	defaults(t, &cfg)
-	if (&Gateway{cfg: cfg}).health() != nil {
+	if (&Gateway{cfg: cfg}).isMinIOHealth(&httpd.Request{Method: http.MethodGet, RawPath: "/minio/health/live"}) {
 		t.Error("it answers where nobody wants it")
 	}
 	defaults(t, &cfg, "HANGAR_S3_MINIO_HEALTH=true")
-	h := (&Gateway{cfg: cfg, deps: Deps{Telemetry: tel}}).health()
+	h := &Gateway{cfg: cfg, deps: Deps{Telemetry: tel}}
 	var state error
 	tel.Health.Register("disk", func(context.Context) error { return state })
 	for _, c := range []struct {
@@ -269,16 +269,16 @@ func TestHealthAsMinIO(t *testing.T) {
 		state = c.state
 		for path, want := range c.want {
 			r := &httpd.Request{Method: http.MethodGet, RawPath: "/minio/health/" + path}
-			if !h.matches(r) {
+			if !h.isMinIOHealth(r) {
 				t.Errorf("%s is no check", path)
 			}
-			if got := h.answer(t.Context(), r).Status; got != want {
+			if got := h.minioHealth(t.Context(), r).Status; got != want {
 				t.Errorf("%v: %s answers %d, want %d", state, path, got, want)
 			}
 		}
 	}
 	for _, r := range []*httpd.Request{{Method: http.MethodPut, RawPath: "/minio/health/live"}, {Method: http.MethodGet, RawPath: "/minio/healthy"}} {
-		if h.matches(r) {
+		if h.isMinIOHealth(r) {
 			t.Errorf("%s %s is for the bucket called minio", r.Method, r.RawPath)
 		}
 	}

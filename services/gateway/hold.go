@@ -46,7 +46,7 @@ func (h heldEdge) isOpen() bool {
 
 // Serve implements httpd.Handler.
 func (h heldEdge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
-	if h.isOpen() || h.health != nil && h.health.matches(r) || h.await(ctx) {
+	if h.isOpen() || h.g.isMinIOHealth(r) || h.await(ctx) {
 		return h.edge.Serve(ctx, r)
 	}
 	return h.Fail(r, httpd.Overloaded)

@@ -1,10 +1,10 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	dto "github.com/prometheus/client_model/go"
@@ -24,31 +24,17 @@ const (
 	metricsJWT    = "jwt"    // a token signed by an administrator, from `mc admin prometheus generate`
 )
 
-// minioMetrics serves MinIO's Prometheus endpoints.
-type minioMetrics struct {
-	g    *Gateway
-	open bool
+// isMinIOMetrics reports whether r asks for MinIO's Prometheus metrics, and those are enabled.
+func (g *Gateway) isMinIOMetrics(r *httpd.Request) bool {
+	return g.cfg.MinIOMetrics != "" && r.Method == http.MethodGet && strings.HasPrefix(r.RawPath, metricsPath)
 }
 
-// metrics returns nil unless MinIO's metrics are enabled.
-func (g *Gateway) metrics() *minioMetrics {
-	if g.cfg.MinIOMetrics == "" {
-		return nil
-	}
-	return &minioMetrics{g: g, open: g.cfg.MinIOMetrics == metricsPublic}
-}
-
-// matches reports whether r asks for metrics.
-func (m *minioMetrics) matches(r *httpd.Request) bool {
-	return r.Method == http.MethodGet && strings.HasPrefix(r.RawPath, metricsPath)
-}
-
-func (m *minioMetrics) answer(ctx context.Context, r *httpd.Request) *httpd.Response {
-	view := m.g.deps.View()
-	if !m.open && !m.authorized(view, r.Header("Authorization")) {
+func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Response {
+	view := g.deps.View()
+	if g.cfg.MinIOMetrics != metricsPublic && !g.mayScrape(view, r.Header("Authorization")) {
 		return &httpd.Response{Status: http.StatusForbidden, Body: []byte("Prometheus needs the bearer token of an administrator: mc admin prometheus generate ALIAS prints one.\n")}
 	}
-	families, err := m.families(ctx, strings.TrimPrefix(r.RawPath, metricsPath), view, view.Buckets())
+	families, err := g.minioFamilies(ctx, strings.TrimPrefix(r.RawPath, metricsPath), view, view.Buckets())
 	if err == nil && families == nil {
 		return &httpd.Response{Status: http.StatusNotFound}
 	}
@@ -57,7 +43,7 @@ func (m *minioMetrics) answer(ctx context.Context, r *httpd.Request) *httpd.Resp
 		text, err = miniometrics.Text(families)
 	}
 	if err != nil {
-		m.g.deps.Telemetry.Logger.WarnContext(ctx, "cannot serve MinIO's metrics", "error", err)
+		g.deps.Telemetry.Logger.WarnContext(ctx, "cannot serve MinIO's metrics", "error", err)
 		return &httpd.Response{Status: http.StatusServiceUnavailable}
 	}
 	answer := &httpd.Response{Status: http.StatusOK, Body: text}
@@ -65,24 +51,24 @@ func (m *minioMetrics) answer(ctx context.Context, r *httpd.Request) *httpd.Resp
 	return answer
 }
 
-// authorized reports whether the header has a token that an administrator signed.
-func (m *minioMetrics) authorized(view *control.View, header string) bool {
+// mayScrape reports whether the header has a token that an administrator signed.
+func (g *Gateway) mayScrape(view *control.View, header string) bool {
 	raw, ok := strings.CutPrefix(header, "Bearer ")
 	if !ok {
 		return false
 	}
 	var claims jwt.RegisteredClaims
 	_, err := jwt.ParseWithClaims(raw, &claims, func(*jwt.Token) (any, error) {
-		key, principal := view.UsableKey(claims.Subject, m.now())
+		key, principal := view.UsableKey(claims.Subject, g.deps.Now())
 		if key == nil || key != principal && key.Policy != nil || !readsMetrics(view, principal) {
 			return nil, jwt.ErrTokenInvalidSubject
 		}
 		var secrets jwt.VerificationKeySet
-		for _, s := range key.ValidSecrets(m.now()) {
+		for _, s := range key.ValidSecrets(g.deps.Now()) {
 			secrets.Keys = append(secrets.Keys, []byte(s.Text))
 		}
 		return secrets, nil
-	}, jwt.WithValidMethods([]string{jwt.SigningMethodHS512.Alg()}), jwt.WithIssuer("prometheus"), jwt.WithExpirationRequired(), jwt.WithTimeFunc(m.now))
+	}, jwt.WithValidMethods([]string{jwt.SigningMethodHS512.Alg()}), jwt.WithIssuer("prometheus"), jwt.WithExpirationRequired(), jwt.WithTimeFunc(g.deps.Now))
 	return err == nil
 }
 
@@ -93,28 +79,18 @@ func readsMetrics(view *control.View, k *catalog.Key) bool {
 	return k.JudgeAdmin("admin:Prometheus", nil) == policy.Allowed || k.AllowCreateBucket && len(view.Owners()) == 0
 }
 
-func (m *minioMetrics) now() time.Time {
-	if m.g.deps.Now != nil {
-		return m.g.deps.Now()
-	}
-	return time.Now()
-}
-
-// families returns the metrics of one of MinIO's Prometheus endpoints, or nil for an unknown
+// minioFamilies returns the metrics of one of MinIO's Prometheus endpoints, or nil for an unknown
 // endpoint.
-func (m *minioMetrics) families(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
+func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
 	switch page {
 	case "cluster", "node", "bucket":
 	default:
 		return nil, nil
 	}
 	held := make([]miniometrics.Bucket, 0, len(buckets))
-	store := m.g.store.Load()
+	store := g.store.Load()
 	for _, b := range buckets {
-		name := b.ID.String()
-		if aliases := view.GlobalAliases(b.ID); len(aliases) > 0 {
-			name = aliases[0]
-		}
+		name := cmp.Or(append(view.GlobalAliases(b.ID), b.ID.String())...)
 		used, err := store.Used(ctx, b.ID)
 		if err != nil {
 			return nil, err
@@ -124,7 +100,7 @@ func (m *minioMetrics) families(ctx context.Context, page string, view *control.
 	if page == "bucket" {
 		return miniometrics.Buckets(held), nil
 	}
-	gathered, err := m.g.deps.Telemetry.Registry.Gather()
+	gathered, err := g.deps.Telemetry.Registry.Gather()
 	if err != nil {
 		return nil, err
 	}

@@ -52,10 +52,7 @@ func (g *Gateway) serveSites(ctx context.Context, group *lifecycle.Group, conf *
 type edge struct {
 	*s3.API
 	tokens *sts.Service
-	// health serves MinIO's health checks; nil if disabled.
-	health *minioHealth
-	// metrics serves MinIO's Prometheus endpoints; nil if disabled.
-	metrics *minioMetrics
+	g      *Gateway
 	// admin serves the API that `mc admin` calls; nil if disabled.
 	admin *minioadmin.API
 	// console is the redirect target for browsers.
@@ -67,16 +64,16 @@ func (e edge) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if r.Method == http.MethodPost && r.RawPath == "/" && sts.Asked(r) {
 		return e.tokens.Serve(ctx, r)
 	}
-	if e.health != nil && e.health.matches(r) {
-		return e.health.answer(ctx, r)
+	if e.g.isMinIOHealth(r) {
+		return e.g.minioHealth(ctx, r)
 	}
-	if e.metrics != nil && e.metrics.matches(r) {
-		if e.metrics.open {
+	if e.g.isMinIOMetrics(r) {
+		if e.g.cfg.MinIOMetrics == metricsPublic {
 			if _, err := r.Admit(ctx, ""); err != nil {
 				return e.Fail(r, httpd.Overloaded)
 			}
 		}
-		return e.metrics.answer(ctx, r)
+		return e.g.minioMetrics(ctx, r)
 	}
 	if e.admin != nil && minioadmin.Asked(r) {
 		return e.admin.Serve(ctx, r)
