@@ -21,8 +21,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/ops/setup"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
-	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
 	"hangar.example/hangar.git/shared/wire/outage"
@@ -65,18 +63,8 @@ type Plane struct {
 // New builds the use cases of a cluster.
 func New(c *ops.Cluster, o Options) *Plane {
 	p := &Plane{Cluster: c, Keys: &keys.Ops{Cluster: c}, Reports: &reports.Ops{Cluster: c, Rows: o.Rows}}
-	p.Seals = keyring.New(keyring.Options{Store: c.Store, Mirror: c.Mirror, Fleet: keyringFleet{c.Fleet}, Self: c.Self, Now: c.Now, Log: c.Log})
-	p.IAM = &iam.Manager{
-		Store: c.Store, Mirror: c.Mirror, Now: c.Now, Require: c.Require,
-		Propagate: func(ctx context.Context, rev catalog.Revision) error {
-			_, err := c.Settle(ctx, rev)
-			return err
-		},
-		DeleteKey: func(ctx context.Context, id string) error {
-			_, err := p.Keys.DeleteKey(ctx, id)
-			return err
-		},
-	}
+	p.Seals = &keyring.Manager{Cluster: c}
+	p.IAM = &iam.Manager{Cluster: c, Keys: p.Keys}
 	c.RecomputePolicies = p.IAM.RecomputeAll
 	p.Notifications = &notifications.Ops{Cluster: c, Rows: o.Rows, Notify: o.Notify}
 	p.Remotes = &remotes.Ops{Cluster: c, Rows: o.Rows, Seals: p.Seals}
@@ -84,7 +72,7 @@ func New(c *ops.Cluster, o Options) *Plane {
 	p.Layouts = &layouts.Ops{Cluster: c, Driver: o.Driver, Members: o.Machines}
 	p.Machines = &machines.Ops{Cluster: c, Members: o.Machines, Layouts: p.Layouts}
 	p.Setup = &setup.Ops{Cluster: c, Buckets: p.Buckets, Layouts: p.Layouts, Notifications: p.Notifications, Remotes: p.Remotes, IAM: p.IAM}
-	p.Objects = &inspect.Objects{Store: c.Store, Mirror: c.Mirror, Rows: o.Rows, Now: c.Now, Log: c.Log}
+	p.Objects = &inspect.Objects{Cluster: c, Rows: o.Rows}
 	p.Backups = &backups.Service{
 		Rows: o.Rows, SurvivingRows: cmp.Or(o.SurvivingRows, o.Rows), Blocks: o.Blocks, View: c.View, MissingKey: p.Seals.Missing, Pages: versions.NewPageCache(),
 		Now: c.DataTime, Confirm: c.ConfirmedTime,
@@ -102,15 +90,4 @@ func (p *Plane) Run(ctx context.Context) error {
 		p.Log.WarnContext(ctx, "cannot apply the attached policies to all users", "error", err)
 	}
 	return p.Buckets.Run(ctx)
-}
-
-// keyringFleet adapts Fleet to the interface keyring.Fleet.
-type keyringFleet struct{ fleet ops.Fleet }
-
-func (h keyringFleet) Processes() []nodeapi.Node { return ops.Live(h.fleet) }
-
-func (h keyringFleet) Refresh(ctx context.Context) error { return h.fleet.Refresh(ctx, nodeapi.Window) }
-
-func (h keyringFleet) Barrier(ctx context.Context, rev catalog.Revision) error {
-	return h.fleet.Barrier(ctx, rev, false)
 }

@@ -108,5 +108,5 @@ func cleanupIncompleteUploads(c call, in adminv2.OlderThan) (out adminv2.Cleaned
 }
 
 func listLostObjects(c call) (adminv2.LostObjects, error) {
-	return c.s.ops.Objects.ListLost(c.ctx, c.s.ops.Caller, c.Query("after"))
+	return c.s.ops.Objects.ListLost(c.ctx, c.Query("after"))
 }

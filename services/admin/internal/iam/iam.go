@@ -8,32 +8,20 @@ package iam
 
 import (
 	"context"
-	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/ops/keys"
 	"hangar.example/hangar.git/shared/cluster/catalog"
-	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
 
 // Manager changes users, groups and policies. All fields are required. Safe for concurrent use.
 type Manager struct {
-	Store  *control.Store
-	Mirror *control.Mirror
-	Now    func() time.Time
-	// Require returns an error unless the cluster has reached the feature level. The error's message
-	// begins with the given subject.
-	Require func(ctx context.Context, l feature.Level, subject string) error
-	// Propagate waits until this process has applied a control state revision. It then waits a
-	// limited time for all other processes to apply the revision.
-	Propagate func(context.Context, catalog.Revision) error
-	// DeleteKey deletes an access key with its permissions and service accounts.
-	DeleteKey func(ctx context.Context, id string) error
+	*ops.Cluster
+	Keys *keys.Ops
 }
 
 // done returns the error of a failed write, or else waits for the write to propagate.
 func (m *Manager) done(ctx context.Context, rev catalog.Revision, err error) error {
-	if err != nil {
-		return err
-	}
-	return m.Propagate(ctx, rev)
+	_, err = m.Done(ctx, rev, err)
+	return err
 }

@@ -230,7 +230,7 @@ func (m *Manager) recompute(ctx context.Context, ids []string, rev catalog.Revis
 		case rev == 0:
 			return nil
 		default:
-			return m.Propagate(ctx, rev)
+			return m.done(ctx, rev, nil)
 		}
 	}
 }

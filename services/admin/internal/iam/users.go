@@ -84,10 +84,10 @@ func (m *Manager) DeleteUser(ctx context.Context, id string) error {
 	if err == nil {
 		err = CheckUser(k)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = m.Keys.DeleteKey(ctx, id)
 	}
-	return m.DeleteKey(ctx, id)
+	return err
 }
 
 // ServiceAccount holds changes to a service account, which is an access key that acts as its parent
@@ -162,7 +162,7 @@ func (m *Manager) deleteIfOrphaned(ctx context.Context, k *catalog.Key) error {
 	if !fault.Is(err, fault.NotFound) {
 		return err
 	}
-	if gone := m.DeleteKey(ctx, k.ID); gone != nil {
+	if _, gone := m.Keys.DeleteKey(ctx, k.ID); gone != nil {
 		return gone
 	}
 	return err

@@ -5,11 +5,8 @@ package inspect
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"time"
 
-	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
@@ -26,18 +23,15 @@ var ErrNoSuchObject = errors.New("no such object")
 
 // Objects reads the rows of objects. Safe for concurrent use.
 type Objects struct {
-	Store  *control.Store
-	Mirror *control.Mirror
+	*ops.Cluster
 	// Rows is nil if the process cannot reach the metadata service.
 	Rows metaapi.Rows
-	Now  func() time.Time
-	Log  *slog.Logger
 }
 
 // checkBucket returns an error unless the bucket exists and its rows can be read.
 func (o *Objects) checkBucket(ctx context.Context, id object.BucketID) error {
-	if o.Rows == nil {
-		return fault.New(fault.Unavailable, "no metadata service")
+	if err := ops.NeedRows(o.Rows); err != nil {
+		return err
 	}
 	_, _, err := o.Store.Bucket(ctx, id)
 	return err

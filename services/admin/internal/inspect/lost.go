@@ -15,7 +15,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/versions"
-	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
 // lostPageTimeout bounds the wait for one page of a block node.
@@ -23,7 +22,7 @@ const lostPageTimeout = 25 * time.Second
 
 // ListLost returns a page of the versions with lost blocks. It asks the layout's block nodes in turn:
 // a cursor is a node's id, a hyphen, and that node's cursor in hex. Errors: Invalid, and those of Rows.
-func (o *Objects) ListLost(ctx context.Context, caller rpc.Caller, after string) (out adminv2.LostObjects, err error) {
+func (o *Objects) ListLost(ctx context.Context, after string) (out adminv2.LostObjects, err error) {
 	out.Objects = []adminv2.LostObject{}
 	l := o.Mirror.View().Layout
 	if l == nil || len(l.Blocks.Nodes) == 0 {
@@ -38,7 +37,7 @@ func (o *Objects) ListLost(ctx context.Context, caller rpc.Caller, after string)
 	}
 	ask, cancel := context.WithTimeout(ctx, lostPageTimeout)
 	defer cancel()
-	page, err := nodeapi.Remote{Caller: caller, Service: "blocks", Node: nodes[i]}.LostBlocks(ask, cursor)
+	page, err := nodeapi.Remote{Caller: o.Caller, Service: "blocks", Node: nodes[i]}.LostBlocks(ask, cursor)
 	if err != nil {
 		out.Errors = []string{fmt.Sprintf("node %s: %s", nodes[i], err)}
 	}

@@ -8,23 +8,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lease"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
-
-const gateway = "gateway"
 
 func describe(p nodeapi.Node) string {
 	return fmt.Sprintf("%s node %s on %s", p.Service, p.ID, p.Hostname)
@@ -43,30 +40,9 @@ func hasAnyKey(p nodeapi.Node, ids ...sealkey.ID) bool {
 	return slices.ContainsFunc(ids, func(id sealkey.ID) bool { return slices.Contains(p.Seals, id.String()) })
 }
 
-// Fleet lists the processes of the cluster. Safe for concurrent use.
-type Fleet interface {
-	// Processes returns the live processes. The list may be a minute old, unless Refresh was just
-	// called.
-	Processes() []nodeapi.Node
-	// Refresh updates the list of live processes.
-	Refresh(ctx context.Context) error
-	// Barrier returns nil once every live process has applied rev.
-	Barrier(ctx context.Context, rev catalog.Revision) error
-}
-
-// Options configure a Manager.
-type Options struct {
-	Store  *control.Store
-	Mirror *control.Mirror
-	Fleet  Fleet
-	Self   object.NodeID
-	Now    func() time.Time
-	Log    *slog.Logger
-}
-
 // Manager maintains the keyring in one admin process. Safe for concurrent use.
 type Manager struct {
-	Options
+	*ops.Cluster
 	// lastImport is when a restore last wrote rows; nil once an encryption pass has started for the
 	// restored rows.
 	lastImport atomic.Pointer[time.Time]
@@ -75,9 +51,6 @@ type Manager struct {
 	checkedRevision catalog.Revision
 	checkedRing     *sealkey.Ring
 }
-
-// New returns a Manager. It starts no goroutines.
-func New(o Options) *Manager { return &Manager{Options: o} }
 
 const reconcileInterval, retryAfter = 500 * time.Millisecond, 5 * time.Second
 
@@ -102,7 +75,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 		if m.blockedBy(v) != "" {
 			return nil
 		}
-		if err := m.Fleet.Refresh(ctx); err != nil || m.blockedBy(v) != "" {
+		if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil || m.blockedBy(v) != "" {
 			return err
 		}
 		if _, err := m.createKeyring(ctx); err != nil {
@@ -120,7 +93,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 		return err
 	}
 	unsigned := m.authenticate(ctx, v) // a failure does not block the remaining steps
-	if lease.Keyring(keyIDs(v.Seals().Roots())).Holder(m.Self, m.Fleet.Processes()) != m.Self {
+	if lease.Keyring(keyIDs(v.Seals().Roots())).Holder(m.Self, ops.Live(m.Fleet)) != m.Self {
 		return unsigned
 	}
 	if err := m.driveReencryption(ctx, v); err != nil {
@@ -144,8 +117,8 @@ func (m *Manager) blockedBy(v *control.View) string {
 	if v.Cluster.Level < feature.Replicas {
 		return fmt.Sprintf("the cluster is at feature level %d and needs %d: upgrade all of its processes", v.Cluster.Level, feature.Replicas)
 	}
-	all := m.Fleet.Processes()
-	if !slices.ContainsFunc(all, func(p nodeapi.Node) bool { return p.Service == gateway }) {
+	all := ops.Live(m.Fleet)
+	if !slices.ContainsFunc(all, func(p nodeapi.Node) bool { return p.Service == ops.ServiceGateway }) {
 		return "no gateway is up"
 	}
 	if lacking := m.processesWithout(slices.DeleteFunc(ring.Given(), func(id sealkey.ID) bool { return !ring.Has(id) })); len(lacking) > 0 {
@@ -156,7 +129,7 @@ func (m *Manager) blockedBy(v *control.View) string {
 
 // processesWithout lists the processes that have none of the given root keys.
 func (m *Manager) processesWithout(ids []sealkey.ID) (names []string) {
-	for _, p := range m.Fleet.Processes() {
+	for _, p := range ops.Live(m.Fleet) {
 		if !hasAnyKey(p, ids...) {
 			names = append(names, describe(p))
 		}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
+	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -58,11 +60,11 @@ func (m *Manager) resolveRefused(ctx context.Context, accept bool, name string) 
 // reset creates new keys after all root keys were lost. The old signatures can no longer be
 // verified, so all records are signed again without verification.
 func (m *Manager) reset(ctx context.Context) (catalog.Revision, error) {
-	if err := m.Fleet.Refresh(ctx); err != nil {
+	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return 0, err
 	}
 	ring := m.Mirror.View().Seals()
-	for _, p := range m.Fleet.Processes() {
+	for _, p := range ops.Live(m.Fleet) {
 		if hasAnyKey(p, ring.Roots()...) && !ring.Has(ring.Stored().Secrets) {
 			return 0, fault.New(fault.Conflict, "the root key is not lost: %s has it. Copy the key from there", describe(p))
 		}

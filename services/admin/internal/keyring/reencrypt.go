@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -64,7 +65,7 @@ func (m *Manager) driveReencryption(ctx context.Context, v *control.View) error 
 	case now.Progress.Done || now.Paused:
 		return nil
 	}
-	if err := m.Fleet.Refresh(ctx); err != nil {
+	if err := m.Fleet.Refresh(ctx, nodeapi.Window); err != nil {
 		return err
 	}
 	assignee, err := m.assignee(ctx, v)
@@ -96,7 +97,7 @@ func (m *Manager) repeatDue(b *catalog.Backlog) bool {
 // while that gateway is up. Before choosing a new gateway, assignee waits until all processes have
 // the keyring, so that no process writes plaintext that the scan would miss.
 func (m *Manager) assignee(ctx context.Context, v *control.View) (object.NodeID, error) {
-	candidates := lease.Reencryption(keyIDs(v.Seals().Roots())).Candidates(m.Fleet.Processes())
+	candidates := lease.Reencryption(keyIDs(v.Seals().Roots())).Candidates(ops.Live(m.Fleet))
 	if len(candidates) == 0 || slices.Contains(candidates, v.Backlog.Gateway) {
 		return v.Backlog.Gateway, nil
 	}
@@ -107,14 +108,14 @@ func (m *Manager) assignee(ctx context.Context, v *control.View) (object.NodeID,
 func (m *Manager) awaitApplied(ctx context.Context, rev catalog.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	return m.Fleet.Barrier(ctx, rev)
+	return m.Fleet.Barrier(ctx, rev, false)
 }
 
 // progress returns the furthest progress of the current encryption pass, whether saved or reported
 // by a gateway.
 func (m *Manager) progress(b *catalog.Backlog) nodeapi.Sealing {
 	best := b.Progress
-	for _, p := range m.Fleet.Processes() {
+	for _, p := range ops.Live(m.Fleet) {
 		if p.Sealing != nil && p.Sealing.Round == best.Round && p.Sealing.After(&best) {
 			best = *p.Sealing
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -30,7 +31,7 @@ func (m *Manager) Missing(id sealkey.ID) string {
 		return ""
 	}
 	ring := m.Mirror.View().Seals()
-	if ring.Has(id) || slices.ContainsFunc(m.Fleet.Processes(), func(p nodeapi.Node) bool { return p.Service == gateway && hasAnyKey(p, id) }) {
+	if ring.Has(id) || slices.ContainsFunc(ops.Live(m.Fleet), func(p nodeapi.Node) bool { return p.Service == ops.ServiceGateway && hasAnyKey(p, id) }) {
 		return ""
 	}
 	return ring.Missing(id)

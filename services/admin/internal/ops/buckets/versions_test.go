@@ -44,7 +44,7 @@ func TestRestoreObjects(t *testing.T) {
 	for _, key := range []string{"gone", "gone", "never", "never"} {
 		change(key, mark)
 	}
-	objects := &inspect.Objects{Store: b.Store, Mirror: b.Mirror, Rows: b.Rows, Now: b.Now, Log: b.Log}
+	objects := &inspect.Objects{Cluster: b.Cluster, Rows: b.Rows}
 	found, next, err := objects.ListDeleted(t.Context(), bucket.ID, "", "")
 	if err != nil || next != "" || len(found) != 1 || found[0].Key != "gone" || found[0].Versions != 2 {
 		t.Errorf("%+v, %q, %v", found, next, err)
