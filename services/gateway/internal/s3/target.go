@@ -2,6 +2,7 @@ package s3
 
 import (
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -78,48 +79,16 @@ func virtualBucket(host, rootDomain string) string {
 
 // unescape decodes percent escapes, and '+' as a space when plus says so. What
 // comes out is valid UTF-8.
-func unescape(s string, plus bool) (string, error) {
-	if !strings.ContainsRune(s, '%') && (!plus || !strings.ContainsRune(s, '+')) {
-		if !utf8.ValidString(s) {
-			return "", fail(invalidURI, "")
-		}
-		return s, nil
+func unescape(s string, plus bool) (decoded string, err error) {
+	if plus {
+		decoded, err = url.QueryUnescape(s)
+	} else {
+		decoded, err = url.PathUnescape(s)
 	}
-	b := make([]byte, 0, len(s))
-	for i := 0; i < len(s); i++ {
-		switch {
-		case s[i] == '%':
-			if i+2 >= len(s) {
-				return "", fail(invalidURI, "")
-			}
-			hi, lo := unhex(s[i+1]), unhex(s[i+2])
-			if hi > 15 || lo > 15 {
-				return "", fail(invalidURI, "")
-			}
-			b = append(b, hi<<4|lo)
-			i += 2
-		case plus && s[i] == '+':
-			b = append(b, ' ')
-		default:
-			b = append(b, s[i])
-		}
-	}
-	if !utf8.Valid(b) {
+	if err != nil || !utf8.ValidString(decoded) {
 		return "", fail(invalidURI, "")
 	}
-	return string(b), nil
-}
-
-func unhex(c byte) byte {
-	switch {
-	case '0' <= c && c <= '9':
-		return c - '0'
-	case 'a' <= c && c <= 'f':
-		return c - 'a' + 10
-	case 'A' <= c && c <= 'F':
-		return c - 'A' + 10
-	}
-	return 255
+	return decoded, nil
 }
 
 // values are the parameters of a query, in order.
