@@ -59,33 +59,29 @@ func (in *insertRequest) write(i int) (w items.Write, err error) {
 }
 
 // searches reads the ranges of a batch.
-func searches[T any](c *call, search func(*T) (*string, items.Search, error)) (all []items.Search, err error) {
+func searches(c *call, deleting bool) (all []items.Search, err error) {
 	body, err := c.body(maxSearchesBytes)
 	if err != nil {
 		return nil, err
 	}
-	return all, decodeList(body, items.MaxBatchSearches, func(i int, in *T) error {
-		partition, q, err := search(in)
+	return all, decodeList(body, items.MaxBatchSearches, func(i int, in *readRequest) error {
 		switch {
-		case err != nil:
-			return err
-		case partition == nil:
+		case deleting && in.foreign():
+			return fail(invalidRequest, "A deletion does not accept limit, reverse, conflictsOnly or tombstones: ignoring them would delete more than intended.")
+		case in.Partition == nil:
 			return fail(invalidRequest, "Search %d of the batch has no partitionKey.", i+1)
 		}
-		if err := c.mayUse(c.route.action, *partition); err != nil {
+		if err := c.mayUse(c.route.action, *in.Partition); err != nil {
 			return err
 		}
-		q.Partition = *partition
-		all = append(all, q)
+		all = append(all, items.Search{Partition: *in.Partition, Prefix: in.Prefix, Start: in.Start, End: in.End, Limit: in.Limit, Reverse: in.Reverse,
+			Single: in.Single, Conflicts: in.Conflicts, Tombstones: in.Tombstones})
 		return nil
 	})
 }
 
 func (a *API) readBatch(c *call) (*httpd.Response, error) {
-	all, err := searches(c, func(in *readRequest) (*string, items.Search, error) {
-		return in.Partition, items.Search{Prefix: in.Prefix, Start: in.Start, End: in.End, Limit: in.Limit, Reverse: in.Reverse,
-			Single: in.Single, Conflicts: in.Conflicts, Tombstones: in.Tombstones}, nil
-	})
+	all, err := searches(c, false)
 	if err != nil {
 		return nil, err
 	}
@@ -99,9 +95,7 @@ func (a *API) readBatch(c *call) (*httpd.Response, error) {
 		if err != nil {
 			return nil, err
 		}
-		out[i] = readResponse{readEcho: readEcho{Partition: q.Partition, Prefix: q.Prefix, Start: q.Start, End: q.End, Limit: q.Limit, Reverse: q.Reverse,
-			Single: q.Single, Conflicts: q.Conflicts, Tombstones: q.Tombstones},
-			Items: itemsOut(found.Items), More: found.More}
+		out[i] = readResponse{readEcho: readEcho(q), Items: itemsOut(found.Items), More: found.More}
 		if found.More {
 			out[i].NextStart = &found.Next
 		}
@@ -125,12 +119,7 @@ func answerMemory(all []items.Search) int64 {
 }
 
 func (a *API) deleteBatch(c *call) (*httpd.Response, error) {
-	all, err := searches(c, func(in *deleteRequest) (*string, items.Search, error) {
-		if in.foreign() {
-			return nil, items.Search{}, fail(invalidRequest, "A deletion does not accept limit, reverse, conflictsOnly or tombstones: ignoring them would delete more than intended.")
-		}
-		return in.Partition, items.Search{Prefix: in.Prefix, Start: in.Start, End: in.End, Single: in.Single}, nil
-	})
+	all, err := searches(c, true)
 	if err != nil {
 		return nil, err
 	}
