@@ -75,7 +75,7 @@ func (m mark) id() string {
 // made returns the time at which the original was written, or the zero time if m does not contain
 // that time.
 func (m mark) made() time.Time {
-	if fields := strings.Split(m.version, "-"); m.id() == record.NullVersion {
+	if fields := strings.Split(m.version, "-"); len(fields) > 1 && fields[0] == record.NullVersion {
 		if millis, err := strconv.ParseInt(fields[1], 10, 64); err == nil {
 			return time.UnixMilli(millis)
 		}
