@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -341,7 +342,7 @@ func (h *home) leaves(other *home) {
 	case <-time.After(time.Minute):
 		h.t.Fatalf("%s goes on:\n%s", other.Name(), other.run.Output())
 	}
-	if err := os.RemoveAll(other.dir); err != nil {
+	if err := os.RemoveAll(other.dir); err != nil && !errors.Is(err, syscall.EBUSY) { // a mount point stays, empty
 		h.t.Fatal(err)
 	}
 }
