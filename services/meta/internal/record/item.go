@@ -13,12 +13,6 @@ func ItemsKey(t metaapi.Table, b object.BucketID, key string) []byte {
 	return append(itemsPrefix(t, b), key...)
 }
 
-// ItemsPrefix begins every ItemsKey of a table and bucket whose Key begins with
-// prefix.
-func ItemsPrefix(t metaapi.Table, b object.BucketID, prefix string) []byte {
-	return ItemsKey(t, b, prefix)
-}
-
 // AllItems begins every ItemsKey.
 func AllItems() []byte { return []byte{tagItems} }
 

@@ -127,12 +127,6 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 		listVacant(tx, &c, &before, row)
 	}
 	if what == register.RowReplaced || what == register.Forgotten {
-		if err := t.updateIndexEntry(tx.Tx, c.key.Table, c.row, &before, row); err != nil {
-			return reply, nil, err
-		}
-		if err := t.bodies.Account(tx.Tx, &before, row); err != nil {
-			return reply, nil, err
-		}
 		if err := t.account(tx, c, &before, row); err != nil {
 			return reply, nil, err
 		}
@@ -140,8 +134,15 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 	return reply, finish(&reply, row, c.q.OmitBody), nil
 }
 
-// account brings the row's counters, index and digest up to date.
+// account updates the data that is derived from a changed row: listing index, segment usage, K2V
+// index, counters and digest.
 func (t *Table) account(tx *ledger, c change, before, after *record.Row) error {
+	if err := t.updateIndexEntry(tx.Tx, c.key.Table, c.row, before, after); err != nil {
+		return err
+	}
+	if err := t.bodies.Account(tx.Tx, before, after); err != nil {
+		return err
+	}
 	if err := indexed(tx.Tx, &c.key, before, after); err != nil {
 		return err
 	}
@@ -163,7 +164,7 @@ func (t *Table) account(tx *ledger, c change, before, after *record.Row) error {
 		return err
 	}
 	key := record.DigestKey(c.slice)
-	sum, err := digest(tx.Sums(), key)
+	sum, err := get(tx.Sums(), key, record.DecodeDigest)
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (t *Table) count(tx *ledger, c change, of metaapi.Table, diff metaapi.Count
 	for _, bits := range [...]uint8{d.Bits, d.Counted} {
 		name := d.Name(c.slice, bits)
 		key := record.CounterKey(of, c.key.Bucket, name)
-		sum, err := counters(tx.Sums(), key)
+		sum, err := get(tx.Sums(), key, record.DecodeCounters)
 		if err != nil {
 			return err
 		}
@@ -196,22 +197,6 @@ func (t *Table) count(tx *ledger, c change, of metaapi.Table, diff metaapi.Count
 		}
 	}
 	return nil
-}
-
-func counters(r kv.Getter, key []byte) (c metaapi.Counters, err error) {
-	b, found, err := r.Get(key)
-	if err != nil || !found {
-		return c, err
-	}
-	return record.DecodeCounters(b)
-}
-
-func digest(r kv.Getter, key []byte) (d record.Digest, err error) {
-	b, found, err := r.Get(key)
-	if err != nil || !found {
-		return d, err
-	}
-	return record.DecodeDigest(b)
 }
 
 // vacantSince is the time under which a row without a value is listed: that of

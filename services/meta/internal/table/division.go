@@ -67,14 +67,7 @@ func (t *Table) raiseSlices(first, last uint16, low register.Tag) {
 func (t *Table) loadLows(r kv.Reader, bits uint8) error {
 	for p := range layout.Partition(1) << bits {
 		first, last := slicesOf(p, bits)
-		b, found, err := r.Get(record.LowKey(t.division.Load().Name(first, bits)))
-		if err != nil {
-			return err
-		}
-		if !found {
-			continue
-		}
-		low, err := record.DecodeTag(b)
+		low, err := get(r, record.LowKey(t.division.Load().Name(first, bits)), record.DecodeTag)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"bytes"
 	"context"
 
 	"hangar.example/hangar.git/services/meta/internal/record"
@@ -34,27 +33,17 @@ func (t *Table) Examine(ctx context.Context, at Cursor) (found Examined, err err
 		return found, err
 	}
 	defer t.leave()
-	if at == nil {
-		at = record.RowPrefix()
-	}
-	found.Next = bytes.Clone(at)
-	err = t.store.View(func(r kv.Reader) error {
-		it := r.Iterate(record.RowPrefix())
-		defer it.Close()
-		read := 0
-		for more := it.Seek(at); more; more = it.Next() {
-			if found.Rows == examineRows || read > examineBytes {
-				return nil
-			}
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			read += t.examine(ctx, it, &found)
-			found.Rows++
-			found.Next = append(append(found.Next[:0], it.Key()...), 0)
+	read := 0
+	found.Next, found.End, err = t.rowsFrom(at, func(it kv.Iterator) (bool, error) {
+		if found.Rows == examineRows || read > examineBytes {
+			return false, nil
 		}
-		found.End = it.Err() == nil
-		return it.Err()
+		if err := ctx.Err(); err != nil {
+			return false, err
+		}
+		read += t.examine(ctx, it, &found)
+		found.Rows++
+		return true, nil
 	})
 	return found, err
 }

@@ -46,7 +46,7 @@ func written(r kv.Getter, slices *metaapi.Slices) (n uint64, err error) {
 	slices.Each(func(slice uint16) {
 		if err == nil {
 			var d record.Digest
-			d, err = digest(r, record.DigestKey(slice))
+			d, err = get(r, record.DigestKey(slice), record.DecodeDigest)
 			n += d.Rows
 		}
 	})
@@ -91,11 +91,7 @@ func inventory(ctx context.Context, r kv.Reader, q *metaapi.InventoryRequest, re
 }
 
 func inventoryRow(it kv.Iterator, key metaapi.RowKey) (row metaapi.InventoryRow, err error) {
-	b, err := it.Value()
-	if err != nil {
-		return row, err
-	}
-	held, err := record.Decode(b)
+	held, err := valueAt(it, record.Decode)
 	if err != nil {
 		return row, err
 	}

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -40,21 +41,12 @@ func numbered(tx *kv.Tx, t metaapi.Table) (uint64, error) {
 	if t != metaapi.Items {
 		return 0, nil
 	}
-	n, err := lastNumber(tx.Sums())
+	n, err := get(tx.Sums(), record.NumberKey(), record.DecodeNumber)
 	if err != nil {
 		return 0, err
 	}
 	tx.Set(record.NumberKey(), record.EncodeNumber(n+1))
 	return n + 1, nil
-}
-
-// lastNumber is the number of the last change, 0 before the first.
-func lastNumber(r kv.Getter) (uint64, error) {
-	b, found, err := r.Get(record.NumberKey())
-	if err != nil || !found {
-		return 0, err
-	}
-	return record.DecodeNumber(b)
 }
 
 // indexed brings the index of an item's Key, and the list of changes, up to
@@ -84,7 +76,7 @@ func indexed(tx *kv.Tx, key *metaapi.RowKey, before, after *record.Row) error {
 
 // addItems adds to the figures under an ItemsKey.
 func addItems(tx *kv.Tx, key []byte, diff metaapi.ItemCounters) error {
-	sum, err := items(tx.Sums(), key)
+	sum, err := get(tx.Sums(), key, record.DecodeItems)
 	if err != nil {
 		return err
 	}
@@ -94,14 +86,6 @@ func addItems(tx *kv.Tx, key []byte, diff metaapi.ItemCounters) error {
 		tx.Set(key, record.EncodeItems(sum))
 	}
 	return nil
-}
-
-func items(r kv.Getter, key []byte) (c metaapi.ItemCounters, err error) {
-	b, found, err := r.Get(key)
-	if err != nil || !found {
-		return c, err
-	}
-	return record.DecodeItems(b)
 }
 
 // Index implements metaapi.Replica.
@@ -131,24 +115,17 @@ func (t *Table) IndexWithout(ctx context.Context, q metaapi.IndexRequest, hidden
 		if q.Until != "" {
 			w.high = record.ItemsKey(q.Table, q.Bucket, q.Until)
 		}
-		var last error
-		reply.Exhausted, err = w.run(ctx, r, record.ItemsPrefix(q.Table, q.Bucket, ""), func(it kv.Iterator) bool {
-			var e metaapi.IndexEntry
-			if e, last = indexEntry(it); last != nil {
-				return false
-			}
-			if e.Entries <= 0 || hidden != nil && hidden.Has(record.Slice(q.Bucket, e.Key)) {
-				return true
+		reply.Exhausted, err = w.run(ctx, r, record.ItemsKey(q.Table, q.Bucket, ""), func(it kv.Iterator) (bool, error) {
+			e, err := indexEntry(it)
+			if err != nil || e.Entries <= 0 || hidden != nil && hidden.Has(record.Slice(q.Bucket, e.Key)) {
+				return true, err
 			}
 			if len(reply.Rows) == q.Limit {
-				return false
+				return false, nil
 			}
 			reply.Rows = append(reply.Rows, e)
-			return true
+			return true, nil
 		})
-		if last != nil {
-			return last
-		}
 		return err
 	})
 	return reply, err
@@ -158,11 +135,7 @@ func indexEntry(it kv.Iterator) (e metaapi.IndexEntry, err error) {
 	if _, _, e.Key, err = record.ParseItemsKey(it.Key()); err != nil {
 		return e, err
 	}
-	b, err := it.Value()
-	if err != nil {
-		return e, err
-	}
-	e.ItemCounters, err = record.DecodeItems(b)
+	e.ItemCounters, err = valueAt(it, record.DecodeItems)
 	return e, err
 }
 
@@ -173,9 +146,9 @@ type walk struct {
 	reverse   bool
 }
 
-// run calls each for the keys with a prefix until it returns false; it reports
+// run calls each for the keys with a prefix until it fails or returns false; it reports
 // whether it came to the end.
-func (w *walk) run(ctx context.Context, r kv.Reader, prefix []byte, each func(kv.Iterator) bool) (end bool, err error) {
+func (w *walk) run(ctx context.Context, r kv.Reader, prefix []byte, each func(kv.Iterator) (bool, error)) (end bool, err error) {
 	var it kv.Iterator
 	var more bool
 	if w.reverse {
@@ -198,8 +171,8 @@ func (w *walk) run(ctx context.Context, r kv.Reader, prefix []byte, each func(kv
 		if w.reverse && bytes.Compare(it.Key(), w.low) < 0 || !w.reverse && w.high != nil && bytes.Compare(it.Key(), w.high) >= 0 {
 			break
 		}
-		if !each(it) {
-			return false, it.Err()
+		if proceed, err := each(it); err != nil || !proceed {
+			return false, cmp.Or(err, it.Err())
 		}
 		more = it.Next()
 	}
@@ -215,23 +188,19 @@ const changesAtOnce = 4096
 func changed(ctx context.Context, r kv.Reader, q *metaapi.ScanRequest) (subs []string, few bool, err error) {
 	w := walk{low: record.ChangeKey(q.Table, q.Bucket, q.Key, q.After+1)}
 	looks := 0
-	var bad error
-	few, err = w.run(ctx, r, record.ChangePrefix(q.Table, q.Bucket, q.Key), func(it kv.Iterator) bool {
+	few, err = w.run(ctx, r, record.ChangePrefix(q.Table, q.Bucket, q.Key), func(it kv.Iterator) (bool, error) {
 		if looks++; looks > changesAtOnce {
-			return false
+			return false, nil
 		}
-		var b []byte
-		if b, bad = it.Value(); bad != nil {
-			return false
+		b, err := it.Value()
+		if err != nil {
+			return false, err
 		}
 		if sub := string(b); sub >= q.FromSub && (q.UntilSub == "" || sub < q.UntilSub) {
 			subs = append(subs, sub)
 		}
-		return true
+		return true, nil
 	})
-	if bad != nil {
-		err = bad
-	}
 	slices.Sort(subs)
 	return subs, few, err
 }

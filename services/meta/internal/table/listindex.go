@@ -26,7 +26,7 @@ func (t *Table) ListIndexDue() <-chan struct{} { return t.listIndex.Due() }
 // there was any work: see package listindex. Errors: Corrupt if a corrupt row prevents the build,
 // and the errors of the store and of ctx.
 func (t *Table) MaintainListIndex(ctx context.Context) (done bool, err error) {
-	err = t.updateListIndex(ctx, func(tx *kv.Tx) (err error) {
+	err = t.updateIfOpen(ctx, func(tx *kv.Tx) (err error) {
 		done, err = t.listIndex.Step(tx)
 		return err
 	})
@@ -42,7 +42,7 @@ func (t *Table) SuspendListIndex() { t.listIndexOff.Store(true) }
 // If the callback returns false, a release without a listing index has used the store in the
 // meantime, and the index is rebuilt.
 func (t *Table) ClaimListIndex(ctx context.Context, last func(maintainer uint64) bool, maintainer uint64) error {
-	err := t.updateListIndex(ctx, func(tx *kv.Tx) error { return t.listIndex.Claim(tx, last, maintainer) })
+	err := t.updateIfOpen(ctx, func(tx *kv.Tx) error { return t.listIndex.Claim(tx, last, maintainer) })
 	if err == nil {
 		t.listIndexOff.Store(false)
 	}
@@ -51,11 +51,3 @@ func (t *Table) ClaimListIndex(ctx context.Context, last func(maintainer uint64)
 
 // InvalidateListIndex schedules a rebuild of the listing index.
 func (t *Table) InvalidateListIndex() { t.listIndex.Invalidate() }
-
-func (t *Table) updateListIndex(ctx context.Context, apply func(*kv.Tx) error) error {
-	if err := t.enter(); err != nil {
-		return err
-	}
-	defer t.leave()
-	return t.writer.Update(ctx, apply)
-}

@@ -28,40 +28,48 @@ func (t *Table) Live(at Cursor, first, last metaapi.Table, limit int) (found []L
 	if at == nil {
 		at = record.TablePrefix(first)
 	}
+	looks, pastLast := 0, false
+	next, end, err = t.rowsFrom(at, func(it kv.Iterator) (bool, error) {
+		key, err := record.ParseRowKey(it.Key())
+		if err != nil {
+			return false, err
+		}
+		if pastLast = key.Table > last; pastLast {
+			return false, it.Err()
+		}
+		if looks == liveLooks || len(found) == limit {
+			return false, nil
+		}
+		looks++
+		peek, err := valueAt(it, record.DecodePeek)
+		if err == nil && peek.Live {
+			found = append(found, LiveRow{Key: key, Head: bytes.Clone(peek.Head)})
+		}
+		return true, err
+	})
+	return found, next, end || pastLast && err == nil, err
+}
+
+// rowsFrom visits the rows from the cursor on, until visit fails or returns false for a row. The next
+// page begins with that row. A nil cursor means the first row.
+func (t *Table) rowsFrom(at Cursor, visit func(kv.Iterator) (bool, error)) (next Cursor, end bool, err error) {
+	if at == nil {
+		at = record.RowPrefix()
+	}
 	next = bytes.Clone(at)
 	err = t.store.View(func(r kv.Reader) error {
 		it := r.Iterate(record.RowPrefix())
 		defer it.Close()
-		looks := 0
 		for more := it.Seek(at); more; more = it.Next() {
-			key, err := record.ParseRowKey(it.Key())
-			if err != nil {
+			if taken, err := visit(it); err != nil || !taken {
 				return err
-			}
-			if key.Table > last {
-				break
-			}
-			if looks == liveLooks || len(found) == limit {
-				return nil
-			}
-			looks++
-			b, err := it.Value()
-			if err != nil {
-				return err
-			}
-			peek, err := record.DecodePeek(b)
-			if err != nil {
-				return err
-			}
-			if peek.Live {
-				found = append(found, LiveRow{Key: key, Head: bytes.Clone(peek.Head)})
 			}
 			next = append(append(next[:0], it.Key()...), 0)
 		}
 		end = it.Err() == nil
 		return it.Err()
 	})
-	return found, next, end, err
+	return next, end, err
 }
 
 // KeyCursor is where the rows of a table and bucket begin whose Key is not before one, for

@@ -16,10 +16,8 @@ func checkPast(key *metaapi.RowKey, q *register.Request) error {
 	if key.Table != metaapi.Objects || !q.Kind.Writes() || q.Row.Value == nil {
 		return nil
 	}
-	if _, _, err := metaapi.ParsePast(q.Row.Value.Head); err != nil {
-		return fault.Wrap(fault.Invalid, err, "an object")
-	}
-	return nil
+	_, _, err := metaapi.ParsePast(q.Row.Value.Head)
+	return fault.Wrap(fault.Invalid, err, "an object")
 }
 
 // pastOf returns an object row's contribution to the counters of the Versions table.

@@ -73,7 +73,7 @@ func (s *summer) of(slice uint16) (d metaapi.Digest) {
 		s.err = s.ctx.Err()
 	}
 	if s.err == nil {
-		d, s.err = digest(s.from, record.DigestKey(slice))
+		d, s.err = get(s.from, record.DigestKey(slice), record.DecodeDigest)
 	}
 	if fault.Is(s.err, fault.Corrupt) {
 		d, s.err = metaapi.Digest{}, nil // lost: then rows are compared
@@ -171,11 +171,7 @@ func (t *Table) RepairMark() (m record.RepairMark, err error) {
 	}
 	defer t.leave()
 	err = t.store.View(func(r kv.Reader) error {
-		b, found, err := r.Get(record.RepairKey())
-		if err != nil || !found {
-			return err
-		}
-		m, err = record.DecodeRepair(b)
+		m, err = get(r, record.RepairKey(), record.DecodeRepair)
 		return err
 	})
 	return m, err
@@ -183,11 +179,7 @@ func (t *Table) RepairMark() (m record.RepairMark, err error) {
 
 // SaveRepairMark keeps m durably; the zero mark removes what was kept.
 func (t *Table) SaveRepairMark(ctx context.Context, m record.RepairMark) error {
-	if err := t.enter(); err != nil {
-		return err
-	}
-	defer t.leave()
-	return t.writer.Update(ctx, func(tx *kv.Tx) error {
+	return t.updateIfOpen(ctx, func(tx *kv.Tx) error {
 		if m.Peer.IsZero() {
 			tx.Delete(record.RepairKey())
 		} else {

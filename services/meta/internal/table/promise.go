@@ -24,11 +24,7 @@ const (
 
 // loadPromises takes for given what may have been promised before.
 func (t *Table) loadPromises(r kv.Reader) error {
-	b, found, err := r.Get(record.PromiseKey())
-	if err != nil || !found {
-		return err
-	}
-	limit, err := record.DecodeNumber(b)
+	limit, err := get(r, record.PromiseKey(), record.DecodeNumber)
 	if err == nil {
 		t.promises = register.NewPromises(int64(limit))
 	}

@@ -176,11 +176,11 @@ func (c *correction) apply(tx *kv.Tx) error {
 	case usage:
 		return c.applyUsage(tx)
 	case Digests:
-		d, err := digest(tx.Sums(), c.key)
+		d, err := get(tx.Sums(), c.key, record.DecodeDigest)
 		tx.Set(c.key, record.EncodeDigest(d.Plus(c.digest)))
 		return err
 	}
-	s, err := counters(tx.Sums(), c.key)
+	s, err := get(tx.Sums(), c.key, record.DecodeCounters)
 	tx.Set(c.key, record.EncodeCounters(metaapi.Counters{Count: s.Count + c.sum.Count, Bytes: s.Bytes + c.sum.Bytes}))
 	return err
 }
@@ -203,28 +203,28 @@ func (c *correction) applyUsage(tx *kv.Tx) error {
 	return nil
 }
 
-// add adds up all rows.
-func (n *recount) add(ctx context.Context, r kv.Reader, rest Rest) error {
-	it := n.iterate(r, record.RowPrefix())
-	defer it.Close()
-	began := time.Now()
-	for looks := 1; it.Next(); looks++ {
+// eachRow decodes and visits the rows under a prefix that are to be counted.
+func (n *recount) eachRow(ctx context.Context, r kv.Reader, prefix []byte, rest Rest, visit func(rk []byte, key metaapi.RowKey, row *record.Row) error) error {
+	return each(ctx, n.iterate(r, prefix), recountLooks, rest, func(it kv.Iterator) error {
 		key, err := record.ParseRowKey(it.Key())
 		if err != nil {
 			return err
 		}
-		b, err := it.Value()
+		row, err := valueAt(it, record.Decode)
 		if err != nil {
 			return err
 		}
-		row, err := record.Decode(b)
-		if err != nil {
-			return err
-		}
+		return visit(it.Key(), key, row)
+	})
+}
+
+// add adds up all rows.
+func (n *recount) add(ctx context.Context, r kv.Reader, rest Rest) error {
+	return n.eachRow(ctx, r, record.RowPrefix(), rest, func(rk []byte, key metaapi.RowKey, row *record.Row) error {
 		slice := record.Slice(key.Bucket, key.Key)
 		switch {
 		case n.what == Digests:
-			n.digests[slice] = n.digests[slice].Plus(record.DigestOf(it.Key(), row.Tag))
+			n.digests[slice] = n.digests[slice].Plus(record.DigestOf(rk, row.Tag))
 			if row.BodyApart() {
 				u := n.usage[row.Place.Segment]
 				u.LiveBytes += row.Place.RecordBytes()
@@ -239,14 +239,8 @@ func (n *recount) add(ctx context.Context, r kv.Reader, rest Rest) error {
 			n.count(&key, key.Table, slice, metaapi.Counters{Count: row.Value.Count, Bytes: row.Value.Bytes})
 			n.count(&key, metaapi.Versions, slice, past)
 		}
-		if looks%recountLooks == 0 {
-			if err := rest(ctx, time.Since(began)); err != nil {
-				return err
-			}
-			began = time.Now()
-		}
-	}
-	return it.Err()
+		return nil
+	})
 }
 
 // count adds what a row adds to the counters of a table.
@@ -262,7 +256,7 @@ func (n *recount) compare(r kv.Reader) error {
 	if n.what == Digests {
 		for slice, want := range n.digests {
 			key := record.DigestKey(uint16(slice))
-			have, err := digest(r, key)
+			have, err := get(r, key, record.DecodeDigest)
 			if err != nil {
 				return err
 			}
@@ -282,11 +276,7 @@ func (n *recount) compare(r kv.Reader) error {
 		if !n.division.Has(name, n.division.Bits) {
 			continue // of before a split
 		}
-		b, err := it.Value()
-		if err != nil {
-			return err
-		}
-		have, err := record.DecodeCounters(b)
+		have, err := valueAt(it, record.DecodeCounters)
 		if err != nil {
 			return err
 		}
@@ -340,11 +330,7 @@ func (n *recount) compareIndex(ctx context.Context, r kv.Reader, rest Rest) erro
 	more := stored.Next()
 	check := func(key []byte, want metaapi.ItemCounters) error {
 		for ; more && (key == nil || bytes.Compare(stored.Key(), key) <= 0); more = stored.Next() {
-			b, err := stored.Value()
-			if err != nil {
-				return err
-			}
-			have, err := record.DecodeItems(b)
+			have, err := valueAt(stored, record.DecodeItems)
 			if err != nil {
 				return err
 			}
@@ -357,24 +343,9 @@ func (n *recount) compareIndex(ctx context.Context, r kv.Reader, rest Rest) erro
 		n.correct(key, want)
 		return stored.Err()
 	}
-	rows := n.iterate(r, record.TablePrefix(metaapi.Items))
-	defer rows.Close()
 	var at []byte // the key of the index that is being added up
 	var sum metaapi.ItemCounters
-	began := time.Now()
-	for looks := 1; rows.Next(); looks++ {
-		row, err := record.ParseRowKey(rows.Key())
-		if err != nil {
-			return err
-		}
-		b, err := rows.Value()
-		if err != nil {
-			return err
-		}
-		held, err := record.Decode(b)
-		if err != nil {
-			return err
-		}
+	err := n.eachRow(ctx, r, record.TablePrefix(metaapi.Items), rest, func(_ []byte, row metaapi.RowKey, held *record.Row) error {
 		adds, err := itemCounters(held)
 		if err != nil {
 			return err
@@ -388,14 +359,9 @@ func (n *recount) compareIndex(ctx context.Context, r kv.Reader, rest Rest) erro
 			at, sum = key, metaapi.ItemCounters{}
 		}
 		sum = sum.Plus(adds)
-		if looks%recountLooks == 0 {
-			if err := rest(ctx, time.Since(began)); err != nil {
-				return err
-			}
-			began = time.Now()
-		}
-	}
-	if err := rows.Err(); err != nil {
+		return nil
+	})
+	if err != nil {
 		return err
 	}
 	if at != nil {

@@ -187,7 +187,7 @@ func (t *Table) scanKey(ctx context.Context, r kv.Reader, s *scanner) (err error
 	}
 	if q.Changes {
 		s.reply.Incarnation = t.incarnation
-		if s.reply.Last, err = lastNumber(r); err != nil {
+		if s.reply.Last, err = get(r, record.NumberKey(), record.DecodeNumber); err != nil {
 			return err
 		}
 		if q.Incarnation != t.incarnation {
@@ -208,19 +208,13 @@ func (t *Table) scanKey(ctx context.Context, r kv.Reader, s *scanner) (err error
 	if name.Sub = q.UntilSub; name.Sub != "" {
 		w.high = record.RowKey(name)
 	}
-	var bad error
-	s.reply.Exhausted, err = w.run(ctx, r, record.KeyPrefix(q.Table, q.Bucket, q.Key), func(it kv.Iterator) bool {
-		var b []byte
-		if b, bad = it.Value(); bad != nil {
-			return false
+	s.reply.Exhausted, err = w.run(ctx, r, record.KeyPrefix(q.Table, q.Bucket, q.Key), func(it kv.Iterator) (bool, error) {
+		b, err := it.Value()
+		if err != nil {
+			return false, err
 		}
-		var more bool
-		more, bad = s.add(it.Key(), b)
-		return more && bad == nil
+		return s.add(it.Key(), b)
 	})
-	if bad != nil {
-		return bad
-	}
 	return err
 }
 
@@ -358,7 +352,7 @@ func (t *Table) Counters(ctx context.Context, table metaapi.Table, b object.Buck
 			// One look-up each: a walk would pass every version that a busy
 			// counter left behind.
 			name := p.Name(d.Counted, d.Born)
-			c, err := counters(r, record.CounterKey(table, b, uint16(name)))
+			c, err := get(r, record.CounterKey(table, b, uint16(name)), record.DecodeCounters)
 			if err != nil {
 				return err
 			}

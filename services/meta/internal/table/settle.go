@@ -107,30 +107,17 @@ func (t *Table) Drop(ctx context.Context, at Cursor, in *metaapi.Slices, limit i
 
 // inSlices lists rows in some slices.
 func (t *Table) inSlices(at Cursor, in *metaapi.Slices, limit int) (found []metaapi.RowKey, next Cursor, end bool, err error) {
-	next = append(next, at...)
-	if at == nil {
-		next = record.RowPrefix()
-	}
-	err = t.store.View(func(r kv.Reader) error {
-		it := r.Iterate(record.RowPrefix())
-		defer it.Close()
-		looks := 0
-		for more := it.Seek(next); more; more = it.Next() {
-			if looks == dropLooks || len(found) == limit {
-				return nil
-			}
-			looks++
-			key, err := record.ParseRowKey(it.Key())
-			if err != nil {
-				return err
-			}
-			if in.Has(record.Slice(key.Bucket, key.Key)) {
-				found = append(found, key)
-			}
-			next = append(append(next[:0], it.Key()...), 0)
+	looks := 0
+	next, end, err = t.rowsFrom(at, func(it kv.Iterator) (bool, error) {
+		if looks == dropLooks || len(found) == limit {
+			return false, nil
 		}
-		end = it.Err() == nil
-		return it.Err()
+		looks++
+		key, err := record.ParseRowKey(it.Key())
+		if err == nil && in.Has(record.Slice(key.Bucket, key.Key)) {
+			found = append(found, key)
+		}
+		return true, err
 	})
 	return found, next, end, err
 }
@@ -145,11 +132,5 @@ func (t *Table) drop(tx *ledger, key metaapi.RowKey) (bool, error) {
 	var gone record.Row
 	tx.Delete(c.row)
 	listVacant(tx, &c, before, &gone)
-	if err := t.updateIndexEntry(tx.Tx, key.Table, c.row, before, &gone); err != nil {
-		return false, err
-	}
-	if err := t.bodies.Account(tx.Tx, before, &gone); err != nil {
-		return false, err
-	}
 	return true, t.account(tx, c, before, &gone)
 }

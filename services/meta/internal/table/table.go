@@ -123,16 +123,12 @@ func Open(store kv.Store, writer *kv.Committer, log *bodies.Log, bits uint8, inc
 
 // load reads what is kept in memory.
 func (t *Table) load(r kv.Reader) error {
-	if b, found, err := r.Get(record.EpochKey()); err != nil {
+	epoch, err := get(r, record.EpochKey(), record.DecodeEpoch)
+	if err != nil {
 		return err
-	} else if found {
-		epoch, err := record.DecodeEpoch(b)
-		if err != nil {
-			return err
-		}
-		t.adopted.Store(epoch)
-		t.fence.Store(epoch)
 	}
+	t.adopted.Store(epoch)
+	t.fence.Store(epoch)
 	if err := t.loadPromises(r); err != nil {
 		return err
 	}
@@ -163,6 +159,15 @@ func (t *Table) enter() error {
 }
 
 func (t *Table) leave() { t.using.RUnlock() }
+
+// updateIfOpen commits an update that changes no counters, unless the table is closed.
+func (t *Table) updateIfOpen(ctx context.Context, apply func(*kv.Tx) error) error {
+	if err := t.enter(); err != nil {
+		return err
+	}
+	defer t.leave()
+	return t.writer.Update(ctx, apply)
+}
 
 // Epoch is the layout epoch that this node has durably adopted.
 func (t *Table) Epoch() uint64 { return t.adopted.Load() }
@@ -301,17 +306,8 @@ func (t *Table) superseded(epoch uint64) (newest uint64, old bool) {
 	return newest, epoch < newest && fenced
 }
 
-// Adopt returns once epoch, or a newer one, is durably adopted: nothing older
-// is served from then on.
-func (t *Table) Adopt(ctx context.Context, epoch uint64) error {
-	if err := t.enter(); err != nil {
-		return err
-	}
-	defer t.leave()
-	return t.adopt(ctx, epoch)
-}
-
-// adopt is Adopt within a call.
+// adopt returns once epoch, or a newer one, is durably adopted: nothing older
+// is served from then on. The caller has called enter.
 func (t *Table) adopt(ctx context.Context, epoch uint64) error {
 	if epoch <= t.adopted.Load() {
 		return nil
@@ -360,6 +356,24 @@ func load(r kv.Getter, rk []byte) (*record.Row, error) {
 		return new(record.Row), nil
 	}
 	return record.Decode(b)
+}
+
+// get reads and decodes the value under a key. A missing key yields the zero value.
+func get[T any](r kv.Getter, key []byte, decode func([]byte) (T, error)) (zero T, err error) {
+	b, found, err := r.Get(key)
+	if err != nil || !found {
+		return zero, err
+	}
+	return decode(b)
+}
+
+// valueAt decodes the iterator's current value.
+func valueAt[T any](it kv.Iterator, decode func([]byte) (T, error)) (zero T, err error) {
+	b, err := it.Value()
+	if err != nil {
+		return zero, err
+	}
+	return decode(b)
 }
 
 // finish gives a reply that carries the row memory of its own, with the body

@@ -195,16 +195,12 @@ func (t *Table) computeTotals(ctx context.Context, rest Rest) error {
 // addUp adds all counters, the row counts of all digests, and the number of valueless rows to the
 // given sums.
 func addUp(ctx context.Context, r kv.Reader, sums map[totalKey]metaapi.Counters, rest Rest) error {
-	err := each(ctx, r, record.CounterPrefix(), rest, func(it kv.Iterator) error {
+	err := each(ctx, r.Iterate(record.CounterPrefix()), entriesPerRest, rest, func(it kv.Iterator) error {
 		table, name, err := record.ParseCounterKey(it.Key())
 		if err != nil {
 			return err
 		}
-		b, err := it.Value()
-		if err != nil {
-			return err
-		}
-		c, err := record.DecodeCounters(b)
+		c, err := valueAt(it, record.DecodeCounters)
 		at := totalKey{table, name}
 		sums[at] = sums[at].Plus(c)
 		return err
@@ -212,12 +208,8 @@ func addUp(ctx context.Context, r kv.Reader, sums map[totalKey]metaapi.Counters,
 	if err != nil {
 		return err
 	}
-	err = each(ctx, r, record.DigestPrefix(), rest, func(it kv.Iterator) error {
-		b, err := it.Value()
-		if err != nil {
-			return err
-		}
-		d, err := record.DecodeDigest(b)
+	err = each(ctx, r.Iterate(record.DigestPrefix()), entriesPerRest, rest, func(it kv.Iterator) error {
+		d, err := valueAt(it, record.DecodeDigest)
 		at := totalKey{name: digested}
 		sums[at] = sums[at].Plus(metaapi.Counters{Count: int64(d.Rows)})
 		return err
@@ -225,7 +217,7 @@ func addUp(ctx context.Context, r kv.Reader, sums map[totalKey]metaapi.Counters,
 	if err != nil {
 		return err
 	}
-	return each(ctx, r, record.VacantPrefix(), rest, func(it kv.Iterator) error {
+	return each(ctx, r.Iterate(record.VacantPrefix()), entriesPerRest, rest, func(it kv.Iterator) error {
 		_, rk, err := record.ParseVacantKey(it.Key())
 		if err != nil {
 			return err
@@ -240,16 +232,15 @@ func addUp(ctx context.Context, r kv.Reader, sums map[totalKey]metaapi.Counters,
 // entriesPerRest is the number of entries that a scan reads between two pauses.
 const entriesPerRest = 1024
 
-// each calls visit for every key that begins with the given prefix.
-func each(ctx context.Context, r kv.Reader, prefix []byte, rest Rest, visit func(kv.Iterator) error) error {
-	it := r.Iterate(prefix)
+// each calls visit for every entry, rests after every perRest entries, and closes the iterator.
+func each(ctx context.Context, it kv.Iterator, perRest int, rest Rest, visit func(kv.Iterator) error) error {
 	defer it.Close()
 	began := time.Now()
 	for visited := 1; it.Next(); visited++ {
 		if err := visit(it); err != nil {
 			return err
 		}
-		if visited%entriesPerRest == 0 {
+		if visited%perRest == 0 {
 			if err := rest(ctx, time.Since(began)); err != nil {
 				return err
 			}
