@@ -11,9 +11,9 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
@@ -93,33 +93,26 @@ func put(ctx context.Context, rows *table.Table, bucket object.BucketID, objects
 	const writers, atOnce = 4, 4000
 	began := time.Now()
 	clock := register.NewClock(register.NewNode(), time.Now)
-	var next atomic.Int64
-	var failed [writers]error
-	var writing sync.WaitGroup
-	for w := range writers {
-		writing.Go(func() {
-			for failed[w] == nil {
-				first := int(next.Add(atOnce)) - atOnce
-				if first >= objects {
-					return
-				}
-				batch := make([]metaapi.RowRequest, min(atOnce, objects-first))
-				for i := range batch {
-					batch[i].Key = stored.ObjectKey(bucket, fmt.Sprintf("filled/%010d", first+i))
-					tag := clock.Next(register.Tag{})
-					batch[i].Request = register.Request{Kind: register.Apply, Epoch: rows.Epoch(), Row: register.Row{Tag: tag, Op: tag, Value: small(began, (first+i)%100 == 0)}}
-				}
-				for _, r := range rows.HandleMany(ctx, batch) {
-					failed[w] = errors.Join(failed[w], r.Err)
-				}
-				if first%1_000_000 == 0 {
-					fmt.Printf("%d objects after %v\n", first, time.Since(began).Round(time.Second))
-				}
+	writing, running := errgroup.WithContext(ctx)
+	writing.SetLimit(writers)
+	for first := 0; first < objects && running.Err() == nil; first += atOnce {
+		writing.Go(func() (err error) {
+			batch := make([]metaapi.RowRequest, min(atOnce, objects-first))
+			for i := range batch {
+				batch[i].Key = stored.ObjectKey(bucket, fmt.Sprintf("filled/%010d", first+i))
+				tag := clock.Next(register.Tag{})
+				batch[i].Request = register.Request{Kind: register.Apply, Epoch: rows.Epoch(), Row: register.Row{Tag: tag, Op: tag, Value: small(began, (first+i)%100 == 0)}}
 			}
+			for _, r := range rows.HandleMany(ctx, batch) {
+				err = errors.Join(err, r.Err)
+			}
+			if first%1_000_000 == 0 {
+				fmt.Printf("%d objects after %v\n", first, time.Since(began).Round(time.Second))
+			}
+			return err
 		})
 	}
-	writing.Wait()
-	return errors.Join(failed[:]...)
+	return writing.Wait()
 }
 
 // small returns the row value of a tiny inline object.

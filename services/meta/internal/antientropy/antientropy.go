@@ -22,11 +22,14 @@ package antientropy
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -62,8 +65,7 @@ const (
 
 // Local is the node's own table.
 type Local interface {
-	metaapi.Peer
-	Inventory(ctx context.Context, q metaapi.InventoryRequest) (metaapi.InventoryReply, error)
+	Remote
 	// RepairMark returns what SaveRepairMark last kept, the zero mark at first.
 	RepairMark() (record.RepairMark, error)
 	SaveRepairMark(ctx context.Context, m record.RepairMark) error
@@ -150,10 +152,7 @@ type peer struct {
 // node, as soon as it can, whoever else does.
 func (w *Worker) CompareAnew() {
 	w.anew.Store(true)
-	select {
-	case w.wake() <- struct{}{}:
-	default: // it is awake
-	}
+	patience.Wake(w.wake())
 }
 
 // wake is where the worker waits for CompareAnew.
@@ -173,14 +172,12 @@ func (w *Worker) Run(ctx context.Context) error {
 			next = w.pass(ctx, ring)
 		}
 		w.Work.Idle()
-		timer := time.NewTimer(time.Until(next))
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-timer.C:
+		case <-time.After(time.Until(next)):
 		case <-w.wake():
 		}
-		timer.Stop()
 	}
 	return nil
 }
@@ -223,11 +220,7 @@ func (w *Worker) follow(epoch uint64, shared map[object.NodeID][]layout.Partitio
 		}
 		w.epoch = epoch
 	}
-	for n := range w.peers {
-		if shared[n] == nil {
-			delete(w.peers, n)
-		}
-	}
+	maps.DeleteFunc(w.peers, func(n object.NodeID, _ *peer) bool { return shared[n] == nil })
 	for n := range shared {
 		if w.peers[n] == nil {
 			w.peers[n] = &peer{}
@@ -429,26 +422,20 @@ func (w *Worker) mend(ctx context.Context, n object.NodeID, rows []Row) (failed 
 // mendGroup repairs rows, some at once. The error is one of those that could
 // not be.
 func (w *Worker) mendGroup(ctx context.Context, n object.NodeID, rows []Row) (failed int64, err error) {
-	next := make(chan *Row)
-	var mu sync.Mutex // guards failed and err
-	var mending sync.WaitGroup
-	for range min(atOnce, len(rows)) {
-		mending.Go(func() {
-			for row := range next {
-				if e := w.mendRow(ctx, n, row); e != nil {
-					mu.Lock()
-					failed, err = failed+1, e
-					mu.Unlock()
-				}
+	var failures atomic.Int64
+	var mending errgroup.Group
+	mending.SetLimit(atOnce)
+	for i := range rows {
+		mending.Go(func() error {
+			err := w.mendRow(ctx, n, &rows[i])
+			if err != nil {
+				failures.Add(1)
 			}
+			return err
 		})
 	}
-	for i := range rows {
-		next <- &rows[i]
-	}
-	close(next)
-	mending.Wait()
-	return failed, err
+	err = mending.Wait()
+	return failures.Load(), err
 }
 
 // mendRow repairs one row.
@@ -514,10 +501,7 @@ func sharedWith(ring *layout.Ring, self object.NodeID) map[object.NodeID][]layou
 // inOrder lists the nodes in an order that is another each time, so that one
 // that is slow does not hold up the same others always.
 func inOrder(shared map[object.NodeID][]layout.Partition) []object.NodeID {
-	nodes := make([]object.NodeID, 0, len(shared))
-	for n := range shared {
-		nodes = append(nodes, n)
-	}
+	nodes := slices.Collect(maps.Keys(shared))
 	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	return nodes
 }
