@@ -15,7 +15,6 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
-	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
 
@@ -84,11 +83,9 @@ func (m *corruptionRepairer) setGiveUp(value string) error {
 	return nil
 }
 
-// run starts the worker, which repairs corruption until the group stops.
-func (m *corruptionRepairer) run(g *lifecycle.Group, s *Service) {
-	m.work.Go(g, s.onceReady(func(ctx context.Context) error {
-		return m.work.Patiently(ctx, corruptionPoll, corruptionMaxBackoff, m.repair)
-	}))
+// run repairs corruption until ctx ends.
+func (m *corruptionRepairer) run(ctx context.Context) error {
+	return m.work.Patiently(ctx, corruptionPoll, corruptionMaxBackoff, m.repair)
 }
 
 // notes lists the lost key ranges for the worker's status.

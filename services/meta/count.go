@@ -30,14 +30,9 @@ func newCountWorker(set *work.Set, rows *table.Table) (*countWorker, error) {
 	return &countWorker{rows, w, make(chan struct{}, 1)}, err
 }
 
-// notify wakes the worker to check whether a recount is needed.
-func (c *countWorker) notify() {
-	patience.Wake(c.wake)
-}
-
 // run computes totals and recounts rows as needed, until ctx ends.
 func (c *countWorker) run(ctx context.Context) error {
-	for {
+	for ctx.Err() == nil {
 		again := totalsInterval
 		if _, unknown := c.rows.Held(); unknown != nil {
 			c.runStep(ctx, func() error { return c.rows.Total(ctx, c.work.Rest) })
@@ -49,13 +44,9 @@ func (c *countWorker) run(ctx context.Context) error {
 			})
 			again = countRetry
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-c.wake:
-		case <-time.After(again):
-		}
+		patience.Doze(ctx, again, c.wake)
 	}
+	return nil
 }
 
 // runStep calls the given function, and records the result in the worker's status.

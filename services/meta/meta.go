@@ -43,6 +43,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -258,7 +259,7 @@ func (s *Service) Run(ctx context.Context) error {
 		n.count.work.Go(g, s.onceReady(n.count.run))
 		old.Work.Go(g, s.onceReady(old.Run))
 		repair.Work.Go(g, s.onceReady(repair.Run))
-		corruption.run(g, s)
+		corruption.work.Go(g, s.onceReady(corruption.run))
 		if err := s.operate(g, orders); err != nil {
 			return err
 		}
@@ -383,12 +384,7 @@ func (s *Service) open(g *lifecycle.Group) (*badgerkv.Store, *journal.Store, err
 }
 
 // ring is the metadata ring in force, nil when there is none.
-func (s *Service) ring() *layout.Ring {
-	if l := s.deps.Control.View().Layout; l != nil {
-		return &l.Meta
-	}
-	return nil
-}
+func (s *Service) ring() *layout.Ring { return process.Rings{Mirror: s.deps.Control}.Ring() }
 
 // follow fences off older layouts, settles which partitions this node may serve
 // in the newest, and only then is to be asked for them.
@@ -398,7 +394,7 @@ func (s *Service) follow(ctx context.Context, server *metarpc.Server, n *node) e
 		if err := n.members.Follow(ctx, l); err != nil || l == nil {
 			return err
 		}
-		n.count.notify()
+		patience.Wake(n.count.wake)
 		if err := server.Follow(&l.Meta); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -96,10 +97,7 @@ type snapshots struct {
 
 // snapshots makes the worker.
 func (s *Service) snapshots(n node) (*snapshots, error) {
-	dir := s.cfg.SnapshotDir
-	if dir == "" {
-		dir = filepath.Join(s.cfg.Dir, snapshotsDir)
-	}
+	dir := cmp.Or(s.cfg.SnapshotDir, filepath.Join(s.cfg.Dir, snapshotsDir))
 	w := &snapshots{every: s.cfg.SnapshotInterval, orders: make(chan chan<- error)}
 	w.maker = &snapshot.Maker{
 		Dir: dir, Store: n.store, Bodies: n.large, ReserveBytes: s.cfg.ReserveMiB << 20, Now: s.deps.Now,
@@ -148,14 +146,12 @@ func (w *snapshots) order(ctx context.Context) error {
 func (w *snapshots) run(ctx context.Context) error {
 	var failed time.Time // when one that was due was last not made
 	for ctx.Err() == nil {
-		timer := time.NewTimer(w.wait(failed))
 		var reply chan<- error
 		select {
 		case <-ctx.Done():
 		case reply = <-w.orders:
-		case <-timer.C:
+		case <-time.After(w.wait(failed)):
 		}
-		timer.Stop()
 		if ctx.Err() != nil || reply == nil && w.wait(failed) > 0 {
 			continue
 		}

@@ -17,16 +17,8 @@ import (
 
 // transfers is what the driver of a layout change asks of this node.
 type transfers struct {
-	members *membership.Members
-	copier  *transfer.Worker
-}
-
-func (t transfers) Transfer(ctx context.Context, order nodeapi.Transfer) (nodeapi.Progress, error) {
-	return t.copier.Transfer(ctx, order)
-}
-
-func (t transfers) Adopt(ctx context.Context, epoch uint64) (nodeapi.Adopted, error) {
-	return t.members.Adopt(ctx, epoch)
+	*membership.Members // for Adopt
+	*transfer.Worker    // for Transfer
 }
 
 // serveTransfers offers them until the group stops.

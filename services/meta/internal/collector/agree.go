@@ -1,7 +1,6 @@
 package collector
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,8 +19,6 @@ type awayError struct {
 
 func (e *awayError) Error() string { return fmt.Sprintf("node %v: %v", e.node, e.err) }
 func (e *awayError) Unwrap() error { return e.err }
-
-func asAway(err error, to **awayError) bool { return errors.As(err, to) }
 
 // batch is some rows that the same members hold.
 type batch struct {

@@ -11,7 +11,9 @@
 package collector
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -149,7 +151,7 @@ func (c *Collector) sweep(ctx context.Context, at table.Cursor, old span) (table
 			var gone *awayError
 			switch err := c.collect(ctx, ring.Epoch, g, old); {
 			case err == nil:
-			case asAway(err, &gone):
+			case errors.As(err, &gone):
 				away[gone.node] = true
 				last = err
 			default:
@@ -215,12 +217,7 @@ func (c *Collector) forget(ctx context.Context, set layout.ReplicaSet, q metaapi
 		})
 	}
 	telling.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 func count(done []bool) (n int) {

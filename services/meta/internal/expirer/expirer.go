@@ -78,7 +78,6 @@ type Expirer struct {
 }
 
 // parseCursor splits a cursor into the current bucket and the position within that bucket.
-
 func parseCursor(cursor []byte) (b object.BucketID, at table.Cursor, begun bool) {
 	if len(cursor) < len(b) {
 		return b, nil, false
@@ -138,7 +137,7 @@ func nextBucket(v Buckets, id object.BucketID, begun bool) (next *catalog.Bucket
 }
 
 // page applies the lifecycle rules to one page of a bucket's rows, and reports whether the bucket
-// is done.
+// is done. After an error, the returned cursor is meaningless.
 func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring, at table.Cursor) (next table.Cursor, end bool, err error) {
 	if len(at) == 0 {
 		at = table.KeyCursor(metaapi.Objects, b.ID, "")
@@ -179,22 +178,15 @@ func (e *Expirer) page(ctx context.Context, b *catalog.Bucket, ring *layout.Ring
 		if due = append(due, action{row.Key, act}); len(due) < maxParallel {
 			continue
 		}
-		switch again, err := e.runActions(ctx, due); {
-		case err != nil:
-			return at, false, err
-		case again != nil:
-			return again, false, nil
+		if again, err := e.runActions(ctx, due); err != nil || again != nil {
+			return again, false, err
 		}
 		if due = due[:0]; time.Since(began) > maxStepTime {
 			return table.RowCursor(row.Key), false, nil
 		}
 	}
-	again, err := e.runActions(ctx, due)
-	switch {
-	case err != nil:
-		return at, false, err
-	case again != nil:
-		return again, false, nil
+	if again, err := e.runActions(ctx, due); err != nil || again != nil {
+		return again, false, err
 	}
 	return next, end, nil
 }
@@ -286,11 +278,10 @@ func remove(c *versions.Change, due []record.VersionName) error {
 	locked := 0
 	for _, name := range due {
 		_, err := c.Remove(name, false)
-		if err != nil && !errors.Is(err, versions.ErrLocked) {
-			return err
-		}
-		if err != nil {
+		if errors.Is(err, versions.ErrLocked) {
 			locked++
+		} else if err != nil {
+			return err
 		}
 	}
 	if locked > 0 && locked == len(due) {

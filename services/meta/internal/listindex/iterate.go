@@ -2,6 +2,7 @@ package listindex
 
 import (
 	"bytes"
+	"cmp"
 
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -141,10 +142,7 @@ func (i *iterator) seek(position []byte) bool {
 // open switches to the key prefix (sheet) that holds the given position.
 func (i *iterator) open(position []byte) error {
 	if !i.sheets.Seek(append(record.SheetKey(i.index, position), 0)) {
-		if err := i.sheets.Err(); err != nil {
-			return err
-		}
-		return corrupt("the listing index lacks its last range")
+		return cmp.Or(i.sheets.Err(), corrupt("the listing index lacks its last range"))
 	}
 	value, err := i.sheets.Value()
 	if err != nil {

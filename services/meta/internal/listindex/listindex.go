@@ -100,16 +100,12 @@ func (r *Index) Due() <-chan struct{} { return r.due }
 // must not use the index while Invalid returns true.
 func (r *Index) Invalidate() {
 	r.invalid.Store(true)
-	r.signalDue()
+	patience.Wake(r.due)
 }
 
 // Invalid reports whether the index was invalidated and its rebuild has not yet begun. It is safe
 // for concurrent use.
 func (r *Index) Invalid() bool { return r.invalid.Load() }
-
-func (r *Index) signalDue() {
-	patience.Wake(r.due)
-}
 
 // Put updates the index entry of a row. The parameters `was` and `is` are the row's old and new
 // list. The entry is nil if the new list is Unlisted.
@@ -120,7 +116,7 @@ func (r *Index) Put(tx *kv.Tx, row []byte, was, is record.List, entry []byte) er
 	exists, err := r.load(tx)
 	if fault.Is(err, fault.Corrupt) { // the index would miss this row, so drop it and rebuild
 		tx.Delete(record.IndexStateKey())
-		r.signalDue()
+		patience.Wake(r.due)
 		return nil
 	}
 	if err != nil || !exists {
@@ -226,7 +222,7 @@ func (r *Index) queueCompaction(i int) {
 	if r.needsCompaction(s) && !s.queued {
 		s.queued = true
 		r.toCompact = append(r.toCompact, s.end)
-		r.signalDue()
+		patience.Wake(r.due)
 	}
 }
 

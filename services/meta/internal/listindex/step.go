@@ -7,6 +7,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // stepRows is the maximum number of rows that one call of Step indexes, and also the maximum number
@@ -75,7 +76,7 @@ func (r *Index) Claim(tx *kv.Tx, last func(maintainer uint64) bool, maintainer u
 	}
 	r.state.Maintainer = maintainer
 	r.saveState(tx)
-	r.signalDue()
+	patience.Wake(r.due)
 	return nil
 }
 

@@ -14,11 +14,7 @@ type Holdings []record.Holding
 // always are the holdings of a node from before they were kept: then the
 // assignment never changed.
 func always(partitions int) Holdings {
-	h := make(Holdings, partitions)
-	for p := range h {
-		h[p].Since = 1
-	}
-	return h
+	return slices.Repeat(Holdings{{Since: 1}}, partitions)
 }
 
 // Step returns what is to be remembered in a ring, and the partitions that are

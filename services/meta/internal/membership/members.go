@@ -36,6 +36,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -175,21 +176,18 @@ func (m *Members) publish() {
 	}
 	close(m.state.Swap(s).replaced)
 	if s.stale > 0 {
-		select {
-		case m.wake <- struct{}{}:
-		default:
-		}
+		patience.Wake(m.wake)
 	}
 }
 
 // at returns what is in force once that is settled for an epoch. Errors:
 // Unavailable, it was not in time.
-func (m *Members) at(ctx context.Context, epoch uint64, patience time.Duration) (*state, error) {
+func (m *Members) at(ctx context.Context, epoch uint64, timeout time.Duration) (*state, error) {
 	s := m.state.Load()
 	if s.epoch >= epoch && s.epoch > 0 {
 		return s, nil
 	}
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	for {
 		if s = m.state.Load(); s.epoch >= epoch && s.epoch > 0 {

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 
+	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -47,8 +48,8 @@ func (m *Members) Digests(ctx context.Context, q metaapi.DigestsRequest) (metaap
 // States implements metaapi.Peer.
 func (m *Members) States(ctx context.Context, q metaapi.StatesRequest) (metaapi.StatesReply, error) {
 	var in metaapi.Slices
-	for i := range q.Keys {
-		in.Add(sliceOf(&q.Keys[i]))
+	for _, k := range q.Keys {
+		in.Add(record.Slice(k.Bucket, k.Key))
 	}
 	if err := m.settled(ctx, q.Epoch, &in); err != nil {
 		return metaapi.StatesReply{}, err
@@ -59,15 +60,11 @@ func (m *Members) States(ctx context.Context, q metaapi.StatesRequest) (metaapi.
 // Forget implements metaapi.Peer.
 func (m *Members) Forget(ctx context.Context, q metaapi.ForgetRequest) (metaapi.ForgetReply, error) {
 	var in metaapi.Slices
-	for i := range q.Rows {
-		in.Add(sliceOf(&q.Rows[i].Key))
+	for _, row := range q.Rows {
+		in.Add(record.Slice(row.Key.Bucket, row.Key.Key))
 	}
 	if err := m.settled(ctx, q.Epoch, &in); err != nil {
 		return metaapi.ForgetReply{}, err
 	}
 	return m.table.Forget(ctx, q)
-}
-
-func sliceOf(k *metaapi.RowKey) uint16 {
-	return uint16(layout.OfRow(k.Bucket, k.Key, metaapi.SliceBits))
 }

@@ -77,11 +77,7 @@ func (w *Worker) pass(ctx context.Context) {
 		began := time.Now()
 		end, err := w.page(ctx, lost, progress)
 		switch {
-		case errors.Is(err, errOver):
-			return
-		case ctx.Err() != nil:
-			return
-		case err == nil && end:
+		case errors.Is(err, errOver), ctx.Err() != nil, err == nil && end:
 			return
 		case err == nil:
 			retry.Reset()

@@ -70,7 +70,7 @@ type Worker struct {
 // Run. Errors: Corrupt, Internal.
 func New(o Options) (*Worker, error) {
 	w := &Worker{o: o, wake: make(chan struct{}, 1)}
-	w.rouse()
+	patience.Wake(w.wake)
 	return w, o.Store.View(func(r kv.Reader) error {
 		b, found, err := r.Get(record.CopyKey())
 		if fault.Is(err, fault.Corrupt) {
@@ -91,10 +91,6 @@ func (w *Worker) Left() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.copy.Running) + len(w.waiting)
-}
-
-func (w *Worker) rouse() {
-	patience.Wake(w.wake)
 }
 
 // Transfer takes an order of the driver: see nodeapi. Errors: Unavailable, the node does
@@ -134,7 +130,7 @@ func (w *Worker) Transfer(_ context.Context, t nodeapi.Transfer) (nodeapi.Progre
 		}
 	}
 	if len(w.waiting) > 0 {
-		w.rouse()
+		patience.Wake(w.wake)
 	}
 	w.fill(&p)
 	return p, nil
