@@ -29,8 +29,7 @@ const (
 // local data directory may be an old snapshot, so Introduce fetches the other machines' view of the
 // cluster. The result lists the machines that answered. Errors: ErrClone, ErrRemoved.
 func (n *Network) Introduce(ctx context.Context) (answered []ID, err error) {
-	s := n.snapshot()
-	if s == nil {
+	if n.snapshot() == nil {
 		return nil, nil
 	}
 	dialing, cancel := context.WithTimeout(ctx, introTimeout)
@@ -89,9 +88,7 @@ func (n *Network) introduce(ctx, dialing context.Context, m Machine) error {
 // isClone reports whether another process with the given machine's key, but a different run id,
 // still answers on its link. A link that stays silent is left over from a power cut, and is closed.
 func (n *Network) isClone(ctx context.Context, id ID, runID string) bool {
-	n.mu.Lock()
-	l := n.links[id]
-	n.mu.Unlock()
+	l := n.linkTo(id)
 	if runID == "" || l == nil || l.runID == "" || l.runID == runID {
 		return false
 	}

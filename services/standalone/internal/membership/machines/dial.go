@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -43,14 +44,19 @@ func (n *Network) Dial(ctx context.Context, to ID, name string) (net.Conn, error
 		go serve(context.WithoutCancel(ctx), far) // ends when either end closes the pipe
 		return near, nil
 	}
-	c, err := n.connect(ctx, to)
+	c, _, err := greet(ctx, n.connect, to, hello{Open: name})
 	if err != nil {
 		return nil, err
 	}
-	if _, err := sendHello(ctx, c, hello{Open: name}); err != nil {
-		return nil, err
-	}
 	return c, nil
+}
+
+// greet dials a machine and sends a hello message. After an error, there is no connection to close.
+func greet(ctx context.Context, dial func(context.Context, ID) (*tls.Conn, error), to ID, h hello) (c *tls.Conn, r reply, err error) {
+	if c, err = dial(ctx, to); err == nil {
+		r, err = sendHello(ctx, c, h)
+	}
+	return c, r, err
 }
 
 // DialAny is like Dial, but connects to the first of several machines that answers.
@@ -169,18 +175,10 @@ func (n *Network) dialLinked(ctx context.Context, to ID) (*tls.Conn, error) {
 // there is no such machine.
 func (n *Network) dialRelayed(ctx context.Context, to ID) *tls.Conn {
 	n.mu.Lock()
-	var others []ID
-	for id := range n.links {
-		if id != to {
-			others = append(others, id)
-		}
-	}
+	others := slices.DeleteFunc(slices.Collect(maps.Keys(n.links)), func(id ID) bool { return id == to })
 	n.mu.Unlock()
 	for _, by := range others {
-		c, err := n.dialLinked(ctx, by)
-		if err == nil {
-			_, err = sendHello(ctx, c, hello{Relay: &to})
-		}
+		c, _, err := greet(ctx, n.dialLinked, by, hello{Relay: &to})
 		if err != nil {
 			continue
 		}
@@ -229,13 +227,11 @@ func (n *Network) dialAddrs(ctx context.Context, to ID, addrs []string) (*tls.Co
 		err error
 	}
 	results := make(chan result, len(addrs))
-	begin := func(addr string) {
-		go func() {
-			c, err := n.dial(ctx, addr, to)
-			results <- result{c, addr, err}
-		}()
+	attempt := func(addr string) {
+		c, err := n.dial(ctx, addr, to)
+		results <- result{c, addr, err}
 	}
-	begin(addrs[0])
+	go attempt(addrs[0])
 	rest, later := addrs[1:], time.NewTimer(headStart)
 	defer later.Stop()
 	var failed []error
@@ -257,7 +253,7 @@ func (n *Network) dialAddrs(ctx context.Context, to ID, addrs []string) (*tls.Co
 			failed = append(failed, r.err)
 		}
 		for _, addr := range rest {
-			begin(addr)
+			go attempt(addr)
 		}
 		rest = nil
 	}

@@ -97,10 +97,7 @@ func (n *Network) DialJoinServer(ctx context.Context, name string) (net.Conn, er
 		}
 	}
 	c, err := firstConn(ctx, joinServers, func(ctx context.Context, joinServer ID) (net.Conn, error) {
-		c, err := n.dialDirect(ctx, joinServer)
-		if err == nil {
-			_, err = sendHello(ctx, c, hello{Open: name})
-		}
+		c, _, err := greet(ctx, n.dialDirect, joinServer, hello{Open: name})
 		return c, err
 	})
 	if err != nil && ctx.Err() == nil {

@@ -69,15 +69,13 @@ func Join(ctx context.Context, o Options, r Request, notify func(string), saveAc
 	if s == nil {
 		// The machine's key is stored before it is used. If the response is lost, the machine can then
 		// repeat the request with the same key.
-		if s, err = newState(); err == nil {
-			err = s.write(o.Dir)
-		}
-		if err != nil {
+		s = newState()
+		if err := s.write(o.Dir); err != nil {
 			return err
 		}
 	}
-	n := newNetwork(o, s)
-	if n.self, n.tls, err = tlsConfig(s.Key); err != nil {
+	n, err := newNetwork(o, s)
+	if err != nil {
 		return err
 	}
 	if before := s.find(n.self); before != nil {

@@ -58,11 +58,7 @@ func (n *Network) maintainLink(ctx context.Context, id ID) {
 			n.staggerDial(ctx, id)
 			continue
 		}
-		var r reply
-		c, err := n.dialDirect(ctx, id)
-		if err == nil {
-			r, err = sendHello(ctx, c, hello{Link: true, RunID: n.runID})
-		}
+		c, r, err := greet(ctx, n.dialDirect, id, hello{Link: true, RunID: n.runID})
 		if err == nil {
 			redial.Reset()
 			n.serveLink(ctx, id, r.RunID, c)
@@ -228,10 +224,7 @@ func (n *Network) requestDialBack(ctx context.Context, id ID) (*tls.Conn, error)
 func (n *Network) dialBack(ctx context.Context, id ID, call string) {
 	dial, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	c, err := n.dialDirect(dial, id)
-	if err == nil {
-		_, err = sendHello(dial, c, hello{DialBack: call})
-	}
+	c, _, err := greet(dial, n.dialDirect, id, hello{DialBack: call})
 	if err != nil {
 		n.o.Log.DebugContext(ctx, "cannot dial back to a machine", "error", err)
 		return

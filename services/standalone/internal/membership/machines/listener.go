@@ -46,10 +46,4 @@ func (l *listener) Close() error {
 }
 
 // Addr implements net.Listener.
-func (l *listener) Addr() net.Addr { return l }
-
-// Network implements net.Addr.
-func (l *listener) Network() string { return "machine" }
-
-// String implements net.Addr.
-func (l *listener) String() string { return l.name }
+func (l *listener) Addr() net.Addr { return &net.UnixAddr{Net: "machine", Name: l.name} }

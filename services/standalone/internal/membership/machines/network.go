@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -107,22 +108,14 @@ func Open(o Options) (*Network, error) {
 	if s != nil && s.Cluster == "" {
 		return nil, fmt.Errorf("%s has not finished joining a cluster: repeat hangar join, or remove %s to start a separate store", o.Dir, File)
 	}
-	n := newNetwork(o, s)
-	key := s
-	if s == nil { // this key is stored only if Bootstrap is called
-		if n.initial, err = newState(); err != nil {
-			return nil, err
-		}
-		key = n.initial
-	}
-	n.self, n.tls, err = tlsConfig(key.Key)
-	return n, err
+	return newNetwork(o, s)
 }
 
 // Self returns the id of this machine.
 func (n *Network) Self() ID { return n.self }
 
-func newNetwork(o Options, s *state) *Network {
+// newNetwork returns an idle Network. The state is nil for a machine that belongs to no cluster.
+func newNetwork(o Options, s *state) (n *Network, err error) {
 	if o.Access == nil {
 		o.Access = func() Access { return Access{} }
 	}
@@ -132,7 +125,7 @@ func newNetwork(o Options, s *state) *Network {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	n := &Network{
+	n = &Network{
 		o: o, state: s, listening: make(chan struct{}), changed: make(chan struct{}), handlers: map[string]func(context.Context, net.Conn){},
 		links: map[ID]*link{}, dialBacks: map[string]chan<- *tls.Conn{}, lastAddr: map[ID]string{}, unauthenticated: make(chan struct{}, maxUnauthenticated),
 		conns: map[ID][]weak.Pointer[tls.Conn]{}, relayed: map[ID][]weak.Pointer[tls.Conn]{},
@@ -140,7 +133,11 @@ func newNetwork(o Options, s *state) *Network {
 	}
 	n.markCloned = sync.OnceFunc(func() { close(n.cloned) })
 	n.handlers[updateService] = n.serveUpdate
-	return n
+	if s == nil { // this key is stored only if Bootstrap is called
+		n.initial = newState()
+	}
+	n.self, n.tls, err = tlsConfig(cmp.Or(s, n.initial).Key)
+	return n, err
 }
 
 // Cluster describes the cluster that a machine belongs to.
@@ -275,10 +272,10 @@ func (n *Network) Bootstrap(ctx context.Context, cluster, zone string) error {
 	return nil
 }
 
-func newState() (*state, error) {
+func newState() *state {
 	seed := make([]byte, ed25519.SeedSize)
-	_, err := rand.Read(seed)
-	return &state{Version: stateVersion, Key: seed}, err
+	_, _ = rand.Read(seed) // never fails
+	return &state{Version: stateVersion, Key: seed}
 }
 
 // Start opens the port if the machine belongs to a cluster, and does nothing otherwise. The caller
@@ -300,10 +297,7 @@ func (n *Network) Start(ctx context.Context) error {
 
 // listen opens the port. The caller holds mu.
 func (n *Network) listen(ctx context.Context) (err error) {
-	addr := n.o.Listen
-	if addr == "" {
-		addr = ":" + strconv.Itoa(Port)
-	}
+	addr := cmp.Or(n.o.Listen, ":"+strconv.Itoa(Port))
 	config := net.ListenConfig{KeepAliveConfig: keepAlive}
 	n.listener, err = config.Listen(ctx, "tcp", addr)
 	if n.o.Listen == "" && neterr.IsAddrInUse(err) {

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -157,10 +158,7 @@ func (n *Network) dispatch(id ID, h hello) (do func(context.Context, *tls.Conn),
 func (n *Network) relay(ctx context.Context, to ID, from *tls.Conn) {
 	dial, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	c, err := n.dialLinked(dial, to) // never through another relay, which could loop forever
-	if err == nil {
-		_, err = sendHello(dial, c, hello{Relayed: true})
-	}
+	c, _, err := greet(dial, n.dialLinked, to, hello{Relayed: true}) // never through another relay, which could loop forever
 	if err != nil {
 		from.Close()
 		return
@@ -194,10 +192,7 @@ func (n *Network) admit(ctx context.Context, id ID, a joinRequest) reply {
 		case m != nil: // two concurrent requests of the same machine
 			return nil
 		}
-		zone := a.Zone
-		if zone == "" {
-			zone = s.unusedZone(strings.ToLower(a.Name))
-		}
+		zone := cmp.Or(a.Zone, s.unusedZone(strings.ToLower(a.Name)))
 		s.merge([]Machine{{ID: id, Name: a.Name, Zone: zone, Services: services, Edition: 1}}, s.Control)
 		return nil
 	})
