@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
@@ -122,12 +123,7 @@ func (c *replicaCheck) allConnected(ctx context.Context, group machines.Group) b
 		return false
 	}
 	up := c.net.Survey(ctx)
-	for _, id := range group.Hosts {
-		if up[id].HostedEdition != group.Edition {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(group.Hosts, func(id machines.ID) bool { return up[id].HostedEdition != group.Edition })
 }
 
 // rebuild moves the control state to a new NATS server on this machine, unless another machine has

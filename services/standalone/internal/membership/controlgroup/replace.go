@@ -179,15 +179,12 @@ func (h *Host) checkCaughtUp(ctx context.Context, srv *natsServer, hosts []machi
 	if err != nil {
 		return err
 	}
-	stay := func(name string) bool {
-		return slices.ContainsFunc(hosts, func(id machines.ID) bool { return id.String() == name })
-	}
 	for _, id := range hosts {
 		if group.Has(id) && !slices.Contains(current, id.String()) {
 			return errors.New("a host of the control state has to catch up first")
 		}
 	}
-	if !stay(current[0]) {
+	if !slices.ContainsFunc(hosts, func(id machines.ID) bool { return id.String() == current[0] }) {
 		return errors.Join(errors.New("another machine has to become the leader first"), control.StepDown(ctx, nc))
 	}
 	return nil

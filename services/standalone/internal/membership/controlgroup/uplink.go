@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -137,12 +138,7 @@ func (h *Host) startFallback() (*natsd.Server, error) {
 func (h *Host) dialControl(ctx context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, uplinkTimeout)
 	defer cancel()
-	var others []machines.ID
-	for _, id := range h.Group().Hosts {
-		if id != h.net.Self() {
-			others = append(others, id)
-		}
-	}
+	others := slices.DeleteFunc(slices.Clone(h.Group().Hosts), func(id machines.ID) bool { return id == h.net.Self() })
 	if len(others) == 0 {
 		return nil, errors.New("the control state is moving")
 	}

@@ -105,9 +105,11 @@ func (b *broker) reaches(other *broker) bool {
 // quietRoutes counts the routes to another server that the relay carries in frames.
 func (b *broker) quietRoutes(other *broker) int {
 	m := b.relay.peer(other.name)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.routes)
+	n := 0
+	for range m.routes.Range {
+		n++
+	}
+	return n
 }
 
 func await(t *testing.T, what string, holds func() bool) {

@@ -58,8 +58,7 @@ var ErrSilent = errors.New("the other machine does not respond")
 // Peer groups the routes to one other machine. The zero value is ready for use. A Peer is safe for
 // concurrent use.
 type Peer struct {
-	mu     sync.Mutex
-	routes map[*route]struct{} // guarded by mu
+	routes sync.Map // the keys are of type *route
 }
 
 // Carry forwards a route between the local NATS server and the remote end, until ctx or either
@@ -81,8 +80,8 @@ func (m *Peer) carry(ctx context.Context, local, remote net.Conn, dialed bool, i
 	r.inspectInfo(info)
 	r.batchTimer = time.AfterFunc(batchDelay, r.flushBatch)
 	defer r.batchTimer.Stop()
-	m.add(r)
-	defer m.remove(r)
+	m.routes.Store(r, nil)
+	defer m.routes.Delete(r)
 	var running sync.WaitGroup
 	for _, loop := range []func(context.Context) error{r.send, r.receive, r.sendPulses, r.replay, r.watchSilence} {
 		running.Go(func() { end(loop(ctx)) })
@@ -101,27 +100,11 @@ func (m *Peer) carry(ctx context.Context, local, remote net.Conn, dialed bool, i
 	return err
 }
 
-func (m *Peer) add(r *route) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.routes == nil {
-		m.routes = map[*route]struct{}{}
-	}
-	m.routes[r] = struct{}{}
-}
-
-func (m *Peer) remove(r *route) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.routes, r)
-}
-
 // closeSilent closes the routes to the peer that have not received bytes recently. Recent traffic
 // on a route means that the peer has reconnected.
 func (m *Peer) closeSilent() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for r := range m.routes {
+	for key := range m.routes.Range {
+		r, _ := key.(*route)
 		r.mu.Lock()
 		quiet := time.Since(r.lastReceived)
 		r.mu.Unlock()
