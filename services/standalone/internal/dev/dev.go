@@ -29,7 +29,6 @@ type Options struct {
 	Dir                    string
 	BinDir                 string
 	Meta, Blocks, Gateways int
-	Zones                  int
 	ReplicationFactor      int
 	// Restart is how long after its end a process is started again; zero
 	// leaves it dead.
@@ -37,7 +36,6 @@ type Options struct {
 	// AccessKey, SecretKey and Bucket to make; a key is made up when empty.
 	AccessKey, SecretKey, Bucket string
 	AdminToken                   string
-	Region                       string
 	// Settings holds what each service reads: those variables are handed on
 	// from this process's environment, others with their prefix are not.
 	Settings map[string]any
@@ -107,7 +105,11 @@ func Run(ctx context.Context, o Options) error {
 			}
 		}
 	}
-	if err := o.bringUp(ctx, c); err != nil {
+	api, err := adminclient.Access{Endpoint: c.Admin, Token: c.AdminToken}.Client()
+	if err != nil {
+		return err
+	}
+	if err := o.bringUp(ctx, c, api); err != nil {
 		return err
 	}
 	if err := s.save(); err != nil {
@@ -120,11 +122,7 @@ func Run(ctx context.Context, o Options) error {
 	}); err != nil {
 		return err
 	}
-	api, err := adminclient.Access{Endpoint: c.Admin, Token: c.AdminToken}.Client()
-	if err != nil {
-		return err
-	}
-	announce(o.Out, o.Dir, c, api.Console(ctx, o.Out), refusal(ctx, c))
+	announce(o.Out, o.Dir, c, api.Console(ctx, o.Out), refusal(ctx, api))
 	<-ctx.Done()
 	return nil
 }
@@ -144,10 +142,6 @@ func (o *Options) recover(ctx context.Context) error {
 }
 
 func (o *Options) validate() error {
-	if o.Zones == 0 {
-		o.Zones = min(3, max(o.Meta, o.Blocks))
-	}
-	o.Region = cmp.Or(o.Region, "hangar")
 	least := min(o.Meta, o.Blocks)
 	switch {
 	case least < 1 || o.Gateways < 1:
@@ -169,7 +163,7 @@ func (o *Options) plan(ctx context.Context) (*Cluster, error) {
 	next := func() string { a := addrs[0]; addrs = addrs[1:]; return a }
 	broker, admin := next(), next()
 	c := &Cluster{
-		Admin: "http://" + admin, AdminToken: o.AdminToken, NATS: "nats://" + broker, Region: o.Region,
+		Admin: "http://" + admin, AdminToken: o.AdminToken, NATS: "nats://" + broker, Region: "hangar",
 		AccessKey: o.AccessKey, SecretKey: o.SecretKey, Bucket: o.Bucket,
 	}
 	var before Cluster // a cluster started again keeps its secrets
@@ -185,7 +179,9 @@ func (o *Options) plan(ctx context.Context) (*Cluster, error) {
 	if c.AccessKey == "" {
 		c.AccessKey, c.SecretKey = catalog.NewKeyID(), catalog.NewSecret()
 	}
-	add := func(service string, n int, zone, ops string, env ...string) {
+	zones := min(3, max(o.Meta, o.Blocks))
+	add := func(service string, n int, ops string, env ...string) {
+		zone := fmt.Sprintf("zone-%d", n%zones+1)
 		name := fmt.Sprintf("%s-%d", service, n+1)
 		env = append(o.inherited(service), env...)
 		env = append(env, "HANGAR_NATS_URL="+c.NATS, "HANGAR_OPS_ADDR="+ops, "HANGAR_ZONE="+zone)
@@ -198,15 +194,15 @@ func (o *Options) plan(ctx context.Context) (*Cluster, error) {
 		Name: "nats-1", Service: "nats", Ops: ops, bin: filepath.Join(o.BinDir, "hangar"),
 		env: append(o.inherited("nats"), "HANGAR_OPS_ADDR="+ops), args: []string{"nats", "--data", filepath.Join(o.Dir, "nats-1"), "--listen", broker},
 	})
-	add("admin", 0, "zone-1", next(), "HANGAR_ADMIN_ADDR="+admin, "HANGAR_ADMIN_TOKEN="+c.AdminToken,
-		"HANGAR_REGION="+o.Region, fmt.Sprintf("HANGAR_REPLICATION_FACTOR=%d", o.ReplicationFactor),
+	add("admin", 0, next(), "HANGAR_ADMIN_ADDR="+admin, "HANGAR_ADMIN_TOKEN="+c.AdminToken,
+		"HANGAR_REGION="+c.Region, fmt.Sprintf("HANGAR_REPLICATION_FACTOR=%d", o.ReplicationFactor),
 		"HANGAR_DATA_DIR="+filepath.Join(o.Dir, "admin-1"))
 	for _, s := range []struct {
 		service string
 		n       int
 	}{{"meta", o.Meta}, {"blocks", o.Blocks}} {
 		for i := range s.n {
-			add(s.service, i, fmt.Sprintf("zone-%d", i%o.Zones+1), next(), "HANGAR_DATA_DIR="+filepath.Join(o.Dir, fmt.Sprintf("%s-%d", s.service, i+1)))
+			add(s.service, i, next(), "HANGAR_DATA_DIR="+filepath.Join(o.Dir, fmt.Sprintf("%s-%d", s.service, i+1)))
 		}
 	}
 	for i := range o.Gateways {
@@ -219,7 +215,7 @@ func (o *Options) plan(ctx context.Context) (*Cluster, error) {
 		if web != "" {
 			c.Web = append(c.Web, "http://"+web)
 		}
-		add("gateway", i, fmt.Sprintf("zone-%d", i%o.Zones+1), next(), "HANGAR_S3_ADDR="+s3, "HANGAR_K2V_ADDR="+k2v, "HANGAR_WEB_ADDR="+web)
+		add("gateway", i, next(), "HANGAR_S3_ADDR="+s3, "HANGAR_K2V_ADDR="+k2v, "HANGAR_WEB_ADDR="+web)
 	}
 	return c, nil
 }
@@ -256,13 +252,9 @@ func awaitHealthy(ctx context.Context, p *Process) error {
 }
 
 // bringUp lays the cluster out and waits until every process is healthy.
-func (o *Options) bringUp(ctx context.Context, c *Cluster) error {
+func (o *Options) bringUp(ctx context.Context, c *Cluster, api *adminclient.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	api, err := adminclient.Access{Endpoint: c.Admin, Token: c.AdminToken}.Client()
-	if err != nil {
-		return err
-	}
 	disk, err := process.Disk(o.Dir)
 	if err != nil {
 		return err
@@ -292,11 +284,7 @@ func (o *Options) bringUp(ctx context.Context, c *Cluster) error {
 }
 
 // refusal says why writes are refused, empty while they are taken or nobody knows.
-func refusal(ctx context.Context, c *Cluster) string {
-	api, err := adminclient.Access{Endpoint: c.Admin, Token: c.AdminToken}.Client()
-	if err != nil {
-		return ""
-	}
+func refusal(ctx context.Context, api *adminclient.Client) string {
 	health, err := adminclient.GetClusterHealth.Fetch(ctx, api)
 	if err != nil || health.Status != "unavailable" {
 		return ""

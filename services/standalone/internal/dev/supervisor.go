@@ -93,10 +93,7 @@ func (s *supervisor) ended(ctx context.Context, r *running, why error) {
 		return
 	}
 	fmt.Fprintf(s.out, "%s (pid %d) exited: %v; its log is %s\n", r.p.Name, r.p.PID, why, filepath.Join(s.dir, r.p.Name+".log"))
-	if s.restart == 0 {
-		return
-	}
-	if patience.Sleep(ctx, s.restart) != nil {
+	if s.restart == 0 || patience.Sleep(ctx, s.restart) != nil {
 		return
 	}
 	s.mu.Lock()
@@ -129,8 +126,7 @@ func (s *supervisor) stop() {
 	s.mu.Unlock()
 	place := func(r *running) int { return slices.Index(s.cluster.Processes, r.p) }
 	slices.SortStableFunc(all, func(a, b *running) int { return place(a) - place(b) })
-	for i := len(all) - 1; i >= 0; i-- {
-		r := all[i]
+	for _, r := range slices.Backward(all) {
 		_ = child.Terminate(r.cmd.Process) // it may have ended already
 		select {
 		case <-r.done:
