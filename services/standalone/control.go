@@ -106,9 +106,7 @@ func withControl(ctx context.Context, at cli.ControlAt, timeout time.Duration, d
 			if err := config.Parse(&n, config.Select(os.Environ(), n)); err != nil {
 				return err
 			}
-			if at.NATS != "" {
-				n.URL = at.NATS
-			}
+			n.URL = cmp.Or(at.NATS, n.URL)
 			o = n.Options()
 		}
 		o.Name, o.Node = "hangar control", object.NewNodeID()

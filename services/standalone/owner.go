@@ -12,15 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// bootstrap creates the cluster, the first access key and the first bucket, unless they already
-// exist.
-func (s *server) bootstrap(ctx context.Context, adm *admin.Service, before datadir.Access, in admin.BootstrapInput) (admin.Bootstrapped, error) {
-	if s.c.Owned {
-		return s.bootstrapOwned(ctx, adm, before, in)
-	}
-	return adm.Bootstrap(ctx, in)
-}
-
 // ownerSpace replaces each space of a key id in datadir.Access.Owners. No id contains an equals
 // sign.
 const ownerSpace = "="
@@ -36,9 +27,12 @@ func (c *Config) bucketSettings() []setting.Change {
 	return nil
 }
 
-// bootstrapOwned is like bootstrap, for a store with an owner key, which is the counterpart of
-// MinIO's root user.
-func (s *server) bootstrapOwned(ctx context.Context, adm *admin.Service, before datadir.Access, in admin.BootstrapInput) (made admin.Bootstrapped, err error) {
+// bootstrap creates the cluster, the first access key and the first bucket, unless they already
+// exist. With Config.Owned, the key is an owner key, the counterpart of MinIO's root user.
+func (s *server) bootstrap(ctx context.Context, adm *admin.Service, before datadir.Access, in admin.BootstrapInput) (made admin.Bootstrapped, err error) {
+	if !s.c.Owned {
+		return adm.Bootstrap(ctx, in)
+	}
 	owner := admin.Owner{ID: in.AccessKey, Secret: in.SecretKey, Buckets: s.c.Buckets, Settings: s.c.bucketSettings()}
 	for id := range strings.FieldsSeq(before.Owners) {
 		owner.Former = append(owner.Former, strings.ReplaceAll(id, ownerSpace, " "))

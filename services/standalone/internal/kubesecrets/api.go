@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -80,9 +81,13 @@ func (a *API) get(ctx context.Context, name string) (*Secret, error) {
 	return s, err
 }
 
-// put creates or replaces a Secret. A replacement fails if the Secret has changed since it was
-// fetched.
-func (a *API) put(ctx context.Context, s *Secret) error {
+// putIfChanged creates or replaces a Secret, unless it already holds the data. A replacement fails
+// if the Secret has changed since it was fetched.
+func (a *API) putIfChanged(ctx context.Context, s *Secret, data map[string][]byte) error {
+	if maps.EqualFunc(s.Data, data, bytes.Equal) {
+		return nil
+	}
+	s.Data = data
 	method, path := http.MethodPost, ""
 	if s.Metadata["resourceVersion"] != nil {
 		method, path = http.MethodPut, fmt.Sprint("/", s.Metadata["name"])

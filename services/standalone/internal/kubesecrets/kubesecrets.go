@@ -8,12 +8,10 @@
 package kubesecrets
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 
@@ -121,14 +119,4 @@ func read(dir string) (map[string][]byte, error) {
 		}
 	}
 	return data, nil
-}
-
-// putIfChanged stores data in a Secret, and makes no API call if the Secret already holds that
-// data.
-func (a *API) putIfChanged(ctx context.Context, s *Secret, data map[string][]byte) error {
-	if maps.EqualFunc(s.Data, data, bytes.Equal) {
-		return nil
-	}
-	s.Data = data
-	return a.put(ctx, s)
 }

@@ -97,7 +97,15 @@ func (p Place) hadCluster() bool {
 // check runs the callback with the control store and the newest copy of the control state, if there
 // is a copy. No other connection may change the control state meanwhile. Errors include advice for
 // the operator.
-func (p Place) check(ctx context.Context, conn *rpc.Conn, do func(*control.Store, *control.Copy) (why, err error)) (newest *control.Copy, why, err error) {
+func (p Place) check(ctx context.Context, o rpc.Options, do func(*control.Store, *control.Copy) (why, err error)) (newest *control.Copy, why, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	o.Name, o.Node = "hangar recovery", object.NewNodeID()
+	conn, err := rpc.Connect(ctx, o)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer conn.Close()
 	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
 	if err != nil {
 		return nil, nil, err
@@ -165,7 +173,7 @@ func (p Place) Recover(ctx context.Context) (newest *control.Copy, why, err erro
 		return nil, nil, err
 	}
 	defer broker.Shutdown()
-	return p.connectAndCheck(ctx, rpc.Options{InProcess: broker.InProcess()}, func(s *control.Store, c *control.Copy) (why, err error) {
+	return p.check(ctx, rpc.Options{InProcess: broker.InProcess()}, func(s *control.Store, c *control.Copy) (why, err error) {
 		return s.Recover(ctx, c)
 	})
 }
@@ -173,20 +181,7 @@ func (p Place) Recover(ctx context.Context) (newest *control.Copy, why, err erro
 // Verify compares the control state in a running NATS server with the newest copy. The result `why`
 // is nil unless the control state needs a restore.
 func (p Place) Verify(ctx context.Context, o rpc.Options) (newest *control.Copy, why, err error) {
-	return p.connectAndCheck(ctx, o, func(s *control.Store, c *control.Copy) (why, err error) { return s.Doubt(ctx, c) })
-}
-
-// connectAndCheck calls Place.check over a new connection.
-func (p Place) connectAndCheck(ctx context.Context, o rpc.Options, do func(*control.Store, *control.Copy) (why, err error)) (newest *control.Copy, why, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	o.Name, o.Node = "hangar recovery", object.NewNodeID()
-	conn, err := rpc.Connect(ctx, o)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer conn.Close()
-	return p.check(ctx, conn, do)
+	return p.check(ctx, o, func(s *control.Store, c *control.Copy) (why, err error) { return s.Doubt(ctx, c) })
 }
 
 // RestoreNotice returns the message that informs the operator of a restore.
