@@ -70,12 +70,11 @@ type build struct {
 
 // image assembles one image for a processor architecture.
 func (b build) image(i image, processor string, layers *layers) (v1.Image, error) {
-	all := []v1.Layer{}
 	base, err := layers.base(b)
 	if err != nil {
 		return nil, err
 	}
-	all = append(all, base)
+	all := []v1.Layer{base}
 	for _, p := range i.programs {
 		l, err := layers.program(b, filepath.Join(b.programs, processor, p))
 		if err != nil {

@@ -36,8 +36,19 @@ var mcCommands = []struct {
 	run   func(*mcCall) error
 }{
 	{"alias set", 2, setAlias}, {"config host add", 2, setAlias}, {"ready", 1, awaitReady}, {"ping", 1, ping},
-	{"mb", 1, makeBuckets}, {"anonymous set", 2, setAnonymous}, {"policy set", 2, setAnonymous}, {"version enable", 1, enableVersioning},
-	{"ls", 1, list}, {"stat", 1, stat}, {"cp", 2, upload}, {"pipe", 1, pipe}, {"cat", 1, cat},
+	{"mb", 1, makeBuckets}, {"anonymous set", 2, setAnonymous}, {"policy set", 2, setAnonymous}, {"version enable", 1, onTarget(enableVersioning)},
+	{"ls", 1, onTarget(list)}, {"stat", 1, onTarget(stat)}, {"cp", 2, upload}, {"pipe", 1, onTarget(pipe)}, {"cat", 1, onTarget(cat)},
+}
+
+// onTarget adapts a command whose first argument is ALIAS/BUCKET/KEY.
+func onTarget(run func(*mcCall, target) error) func(*mcCall) error {
+	return func(c *mcCall) error {
+		t, err := c.target(c.args[0])
+		if err != nil {
+			return err
+		}
+		return run(c, t)
+	}
 }
 
 func mc(ctx context.Context, args []string, out io.Writer) error {
@@ -196,11 +207,7 @@ func setAnonymous(c *mcCall) error {
 	return c.say("Access permission for `%s` is set to `%s`", c.args[1], c.args[0])
 }
 
-func enableVersioning(c *mcCall) error {
-	t, err := c.target(c.args[0])
-	if err != nil {
-		return err
-	}
+func enableVersioning(c *mcCall, t target) error {
 	if err := t.EnableVersioning(c.ctx, t.bucket); err != nil {
 		return err
 	}

@@ -20,11 +20,7 @@ func (c *mcCall) sayEntry(modified time.Time, size int64, name string) error {
 	return c.say("[%s] %7dB %s", modified.Format("2006-01-02 15:04:05 MST"), size, name)
 }
 
-func list(c *mcCall) error {
-	t, err := c.target(c.args[0])
-	if err != nil {
-		return err
-	}
+func list(c *mcCall, t target) error {
 	if t.bucket == "" {
 		buckets, err := t.ListBuckets(c.ctx)
 		for _, b := range buckets {
@@ -45,11 +41,7 @@ func list(c *mcCall) error {
 }
 
 // stat fails unless the bucket or object exists.
-func stat(c *mcCall) error {
-	t, err := c.target(c.args[0])
-	if err != nil {
-		return err
-	}
+func stat(c *mcCall, t target) error {
 	if t.key != "" {
 		o, err := t.StatObject(c.ctx, t.bucket, t.key, minio.StatObjectOptions{})
 		if err != nil {
@@ -98,20 +90,13 @@ func upload(c *mcCall) error {
 	return nil
 }
 
-func pipe(c *mcCall) error {
+func pipe(c *mcCall, t target) error {
 	const partSize = 16 << 20 // the SDK's default for an unknown size takes 528 MiB of memory
-	t, err := c.target(c.args[0])
-	if err == nil {
-		_, err = t.PutObject(c.ctx, t.bucket, t.key, os.Stdin, -1, minio.PutObjectOptions{PartSize: partSize, ContentType: mime.TypeByExtension(path.Ext(t.key))})
-	}
+	_, err := t.PutObject(c.ctx, t.bucket, t.key, os.Stdin, -1, minio.PutObjectOptions{PartSize: partSize, ContentType: mime.TypeByExtension(path.Ext(t.key))})
 	return err
 }
 
-func cat(c *mcCall) error {
-	t, err := c.target(c.args[0])
-	if err != nil {
-		return err
-	}
+func cat(c *mcCall, t target) error {
 	o, err := t.GetObject(c.ctx, t.bucket, t.key, minio.GetObjectOptions{})
 	if err != nil {
 		return err
