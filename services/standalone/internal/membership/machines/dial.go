@@ -51,8 +51,11 @@ func (n *Network) Dial(ctx context.Context, to ID, name string) (net.Conn, error
 	return c, nil
 }
 
+// dialer is one way to connect to a machine.
+type dialer func(context.Context, ID) (*tls.Conn, error)
+
 // greet dials a machine and sends a hello message. After an error, there is no connection to close.
-func greet(ctx context.Context, dial func(context.Context, ID) (*tls.Conn, error), to ID, h hello) (c *tls.Conn, r reply, err error) {
+func greet(ctx context.Context, dial dialer, to ID, h hello) (c *tls.Conn, r reply, err error) {
 	if c, err = dial(ctx, to); err == nil {
 		r, err = sendHello(ctx, c, h)
 	}
@@ -64,14 +67,14 @@ func (n *Network) DialAny(ctx context.Context, to []ID, name string) (net.Conn, 
 	return firstConn(ctx, to, func(ctx context.Context, id ID) (net.Conn, error) { return n.Dial(ctx, id, name) })
 }
 
-// firstConn dials all machines at once, returns the first connection and closes the others.
-func firstConn(ctx context.Context, to []ID, dial func(context.Context, ID) (net.Conn, error)) (net.Conn, error) {
+// firstConn dials all targets at once, returns the first connection and closes the others.
+func firstConn[T any, C net.Conn](ctx context.Context, to []T, dial func(context.Context, T) (C, error)) (none C, _ error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	won, failed := make(chan net.Conn), make(chan error, len(to))
-	for _, id := range to {
+	won, failed := make(chan C), make(chan error, len(to))
+	for _, target := range to {
 		go func() {
-			c, err := dial(ctx, id)
+			c, err := dial(ctx, target)
 			if err != nil {
 				failed <- err
 				return
@@ -91,11 +94,11 @@ func firstConn(ctx context.Context, to []ID, dial func(context.Context, ID) (net
 		case err := <-failed:
 			reasons = append(reasons, strings.ReplaceAll(err.Error(), "\n", "; "))
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return none, ctx.Err()
 		}
 	}
 	slices.Sort(reasons)
-	return nil, errors.New(strings.Join(reasons, "; "))
+	return none, errors.New(strings.Join(reasons, "; "))
 }
 
 // connect tries three ways to reach a machine, in this order: dialLinked, through a relaying
@@ -168,6 +171,10 @@ func (n *Network) dialLinked(ctx context.Context, to ID) (*tls.Conn, error) {
 	if l.runID != "" {
 		l.sendPing(false) // closes the link if the machine is dead, which ends the wait for the dial-back
 	}
+	if l.outgoing && !known {
+		// A machine behind NAT gets no dial-back, so one failed or canceled dial must not end the direct ones.
+		return firstConn(ctx, []dialer{n.dialDirect, n.requestDialBack}, func(ctx context.Context, dial dialer) (*tls.Conn, error) { return dial(ctx, to) })
+	}
 	return n.requestDialBack(ctx, to)
 }
 
@@ -206,7 +213,9 @@ func (n *Network) dialDirect(ctx context.Context, to ID) (*tls.Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if err != nil {
-		delete(n.lastAddr, to)
+		if !errors.Is(ctx.Err(), context.Canceled) { // losing a race says nothing about the address
+			delete(n.lastAddr, to)
+		}
 		return nil, fmt.Errorf("%s: %w", m.Name, err)
 	}
 	n.lastAddr[to] = at

@@ -15,11 +15,12 @@ import (
 // link is the long-lived connection between two machines. A link carries updates of the machine
 // list, pings, and requests to dial back.
 type link struct {
-	conn  *tls.Conn
-	ended chan struct{} // closed when the link has ended
-	mu    sync.Mutex    // serializes writes
-	runID string        // the run id of the other process; empty for earlier versions
-	pings sync.Map      // pendingPing by token
+	conn     *tls.Conn
+	ended    chan struct{} // closed when the link has ended
+	mu       sync.Mutex    // serializes writes
+	runID    string        // the run id of the other process; empty for earlier versions
+	outgoing bool          // the local machine has dialed the link
+	pings    sync.Map      // pendingPing by token
 }
 
 // abort closes the link without waiting for the other machine.
@@ -61,7 +62,7 @@ func (n *Network) maintainLink(ctx context.Context, id ID) {
 		c, r, err := greet(ctx, n.dialDirect, id, hello{Link: true, RunID: n.runID})
 		if err == nil {
 			redial.Reset()
-			n.serveLink(ctx, id, r.RunID, c)
+			n.serveLink(ctx, id, r.RunID, c, true)
 			continue
 		}
 		if errors.Is(err, ErrClone) {
@@ -91,10 +92,10 @@ func (n *Network) staggerDial(ctx context.Context, to ID) {
 }
 
 // serveLink uses a connection as the link to a machine until the connection ends.
-func (n *Network) serveLink(ctx context.Context, id ID, runID string, c *tls.Conn) {
+func (n *Network) serveLink(ctx context.Context, id ID, runID string, c *tls.Conn, outgoing bool) {
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	defer c.Close()
-	l := &link{conn: c, runID: runID, ended: make(chan struct{})}
+	l := &link{conn: c, runID: runID, outgoing: outgoing, ended: make(chan struct{})}
 	defer close(l.ended)
 	n.mu.Lock()
 	replaced := n.links[id]

@@ -1,6 +1,7 @@
 package machines
 
 import (
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -82,7 +83,7 @@ func TestNewLinkEndsRelayedConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go b.serveLink(t.Context(), c.Self(), r.RunID, direct)
+	go b.serveLink(t.Context(), c.Self(), r.RunID, direct, true)
 
 	if _, err := relayed.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the relayed connection is still open: %v", err)
@@ -165,4 +166,16 @@ func TestCloneIsRefused(t *testing.T) {
 	if answered, err := open(b).Introduce(t.Context()); err != nil || !slices.Equal(answered, []ID{a.Self()}) {
 		t.Errorf("a machine that was moved: %v answered, %v", answered, err)
 	}
+}
+
+func TestMachineBehindNATRecoversFromAFailedDial(t *testing.T) {
+	a := start(t, options(t.TempDir(), "a"))
+	b := joinSite(t, a, "b", deadEnd(t))
+	await(t, func() bool { return b.linkTo(a.Self()) != nil })
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if _, err := b.dialDirect(expired, a.Self()); err == nil {
+		t.Fatal("a dial succeeded after its deadline")
+	}
+	echoes(t, b, a)
 }

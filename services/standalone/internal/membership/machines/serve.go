@@ -119,7 +119,7 @@ func (n *Network) dispatch(id ID, h hello) (do func(context.Context, *tls.Conn),
 	case h.Join != nil: // the machine has missed the response to its join
 		return nil, n.joinReply()
 	case h.Link:
-		return func(ctx context.Context, c *tls.Conn) { n.serveLink(ctx, id, h.RunID, c) }, reply{RunID: n.runID}
+		return func(ctx context.Context, c *tls.Conn) { n.serveLink(ctx, id, h.RunID, c, false) }, reply{RunID: n.runID}
 	case h.RunID != "":
 		return nil, reply{Update: &message{Machines: n.state.Machines, Control: n.state.Control}}
 	case h.DialBack != "":
