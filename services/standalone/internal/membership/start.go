@@ -124,8 +124,7 @@ func (m *Member) AwaitCluster(ctx context.Context) error {
 	if err := mirror.WaitSynced(ctx); err != nil {
 		return err
 	}
-	for mirror.View().Cluster.ID != cluster.ID {
-		next := mirror.Updated()
+	for next := mirror.Updated(); mirror.View().Cluster.ID != cluster.ID; next = mirror.Updated() {
 		if id := mirror.View().Cluster.ID; id != "" && id != cluster.ID {
 			return fmt.Errorf("the control state belongs to cluster %s, but this machine belongs to %s: see docs/operations/recovery.md", id, cluster.ID)
 		}
