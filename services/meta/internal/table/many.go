@@ -140,6 +140,6 @@ func (b *batch) finish(ctx context.Context, i int) {
 	key := b.rows[i].Key
 	r.Row.Value.Body, r.Err = b.t.bodies.Read(ctx, record.RowKey(key), held.Place, held.BodyBytes)
 	if errors.Is(r.Err, segment.ErrGone) {
-		r.Reply, r.Err = b.t.Handle(ctx, key, b.rows[i].Request)
+		r.Reply, r.Err = b.t.handleEntered(ctx, key, b.rows[i].Request)
 	}
 }

@@ -190,6 +190,11 @@ func (t *Table) Handle(ctx context.Context, key metaapi.RowKey, q register.Reque
 		return register.Reply{}, err
 	}
 	defer t.leave()
+	return t.handleEntered(ctx, key, q)
+}
+
+// handleEntered is Handle for a caller that has called enter. Entering twice could deadlock with Close.
+func (t *Table) handleEntered(ctx context.Context, key metaapi.RowKey, q register.Request) (register.Reply, error) {
 	if err := checkRow(&key, &q); err != nil {
 		return register.Reply{}, err
 	}
