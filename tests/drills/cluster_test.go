@@ -27,16 +27,20 @@ type cluster struct {
 	yesterday string
 }
 
+func newCluster(t *testing.T) *cluster {
+	c := &cluster{t: t, devCluster: startDev(t, t.TempDir())}
+	c.facts = &facts{t: t, s3: func() string { return c.S3[0] }, admin: func() string { return c.Admin }}
+	return c
+}
+
 // TestCluster deletes or rolls back the data directories of NATS and of metadata nodes in a running
 // cluster. The cluster must repair itself: no acknowledged write is lost, and no deleted object
 // returns, although the tombstones have been collected. With HANGAR_LONG, the test runs five
 // rounds.
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	days := harness.Size(1, 5)
-	c := &cluster{t: t, devCluster: startDev(t, t.TempDir())}
-	c.facts = &facts{t: t, s3: func() string { return c.S3[0] }, admin: func() string { return c.Admin }}
-	for day := range days {
+	c := newCluster(t)
+	for day := range harness.Size(1, 5) {
 		c.live(day)
 		for _, d := range []struct {
 			what string
@@ -52,9 +56,6 @@ func TestCluster(t *testing.T) {
 			c.hold(d.what)
 			t.Logf("day %d, %s: %.1f s", day, d.what, time.Since(began).Seconds())
 		}
-	}
-	if days > 1 {
-		c.oldRowsEverywhere()
 	}
 }
 
@@ -81,9 +82,12 @@ func (c *cluster) live(day int) {
 	c.awaitForgotten(c.t, 10)
 }
 
-// oldRowsEverywhere rolls back all metadata nodes. No node may serve until an operator confirms
+// TestOldRowsEverywhere rolls back all metadata nodes. No node may serve until an operator confirms
 // that no newer data exists.
-func (c *cluster) oldRowsEverywhere() {
+func TestOldRowsEverywhere(t *testing.T) {
+	t.Parallel()
+	harness.Long(t)
+	c := newCluster(t)
 	c.live(100)
 	c.p.Stop()
 	nodes := []string{"meta-1", "meta-2", "meta-3"}
@@ -93,12 +97,15 @@ func (c *cluster) oldRowsEverywhere() {
 	p := harness.Run(c.t, devEnv(), harness.Bin(c.t, "hangar"), devArgs(c.dir)...)
 	c.t.Cleanup(p.Stop)
 	for _, name := range nodes {
+		c.awaitLog(c.t, name, "refuses to serve its outdated rows")
+	}
+	<-p.Done() // the nodes wait for one with newer rows before they offer the override
+	for _, name := range nodes {
 		c.awaitLog(c.t, name, "confirm that with")
 	}
 	if out := p.Output(); strings.Contains(out, "Ctrl-C stops it") {
 		c.t.Errorf("it serves old rows:\n%s", out)
 	}
-	p.Stop()
 	for _, name := range nodes {
 		must(c.t, os.WriteFile(filepath.Join(c.dir, name, "rows", "age"), []byte("restored\n"), 0o600))
 	}
