@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -17,19 +16,12 @@ import (
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
-// keyFile creates a key file without a root key, and returns the settings that make gateways and
-// admin processes read the file.
-func keyFile(t *testing.T) (file string, env map[string][]string) {
-	file = filepath.Join(t.TempDir(), "seal.key")
-	if err := os.WriteFile(file, []byte("# no key yet\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	setting := []string{"HANGAR_SEAL_KEY_FILE=" + file}
-	return file, map[string][]string{fleet.Admin: setting, fleet.Gateway: setting}
-}
-
-func addRootKey(t *testing.T, file string) {
+// rootKey creates a root key, and returns the settings that give it to gateways and admin processes.
+func rootKey(t *testing.T) map[string][]string {
+	file := filepath.Join(t.TempDir(), "seal.key")
 	harness.Command(t, nil, harness.Bin(t, "hangar"), "seal", "key", "new", file)
+	setting := []string{"HANGAR_SEAL_KEY_FILE=" + file}
+	return map[string][]string{fleet.Admin: setting, fleet.Gateway: setting}
 }
 
 func endure(t *testing.T, r Run, length time.Duration) {
@@ -51,9 +43,7 @@ func endure(t *testing.T, r Run, length time.Duration) {
 // start.
 func TestEncryptionUnderFaults(t *testing.T) {
 	t.Parallel()
-	file, env := keyFile(t)
-	addRootKey(t, file)
-	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Env: env})
+	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Env: rootKey(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,11 +55,9 @@ func TestEncryptionUnderFaults(t *testing.T) {
 // the existing data is being encrypted.
 func TestOldDataEncryptionUnderFaults(t *testing.T) {
 	t.Parallel()
-	if !harness.IsLong() {
-		t.Skip("part of the long form: the sealing gives way to the clients, and takes minutes")
-	}
-	file, env := keyFile(t)
-	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Env: env, Brokers: true})
+	harness.Long(t)
+	env := rootKey(t)
+	c, err := Start(t, Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: bin(t), Brokers: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +82,9 @@ func TestOldDataEncryptionUnderFaults(t *testing.T) {
 		if err := awaitObjects(ctx, admin, 100); err != nil { // stored in plaintext
 			return err
 		}
-		addRootKey(t, file)
+		for service, setting := range env {
+			c.SetEnv(service, setting...)
+		}
 		if err := restart(ctx, append(n.Named(fleet.Gateway), "admin-1")...); err != nil {
 			return err
 		}

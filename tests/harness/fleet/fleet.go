@@ -175,6 +175,17 @@ func (f *Fleet) Start(name string) error {
 	return nil
 }
 
+// SetEnv adds settings to the later starts of all processes of a service.
+func (f *Fleet) SetEnv(service string, env ...string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, m := range f.members {
+		if m.Service == service {
+			m.env = append(m.env, env...)
+		}
+	}
+}
+
 // Install has a process start from the binaries of another folder from now on.
 func (f *Fleet) Install(name, bin string) error {
 	f.mu.Lock()
