@@ -97,14 +97,6 @@ func (s *actionSet) addNamed(name string, minio bool) bool {
 	return found
 }
 
-// minus returns the actions that are in s but not in the given set.
-func (s actionSet) minus(other actionSet) actionSet {
-	for i := range s {
-		s[i] &^= other[i]
-	}
-	return s
-}
-
 // complement returns the set of all actions that are not in s.
 func (s *actionSet) complement() (rest actionSet) {
 	for i := range catalogue {

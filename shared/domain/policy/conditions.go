@@ -3,6 +3,7 @@ package policy
 import (
 	"encoding/base64"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -60,25 +61,19 @@ type operatorFamily struct {
 	fits func(o *operand, value *matchText, r *Request) bool
 }
 
-// operators are AWS's condition operators, without set qualifiers and the suffix IfExists.
-var operators = func() map[string]struct {
+// baseOperator is a condition operator without a set qualifier and the suffix IfExists.
+type baseOperator struct {
 	operatorFamily
 	not bool
-} {
-	all := map[string]struct {
-		operatorFamily
-		not bool
-	}{}
+}
+
+// operators are AWS's condition operators, by name.
+var operators = func() map[string]baseOperator {
+	all := map[string]baseOperator{}
 	add := func(name, opposite string, k operatorFamily) {
-		all[name] = struct {
-			operatorFamily
-			not bool
-		}{k, false}
+		all[name] = baseOperator{k, false}
 		if opposite != "" {
-			all[opposite] = struct {
-				operatorFamily
-				not bool
-			}{k, true}
+			all[opposite] = baseOperator{k, true}
 		}
 	}
 	add("StringEquals", "StringNotEquals", operatorFamily{readText(literal), sameText})
@@ -103,15 +98,11 @@ var operators = func() map[string]struct {
 		"GreaterThan": func(c int) bool { return c > 0 }, "GreaterThanEquals": func(c int) bool { return c >= 0 },
 	} {
 		number, date := compared(ordered)
-		opposite := func(of string) string {
-			if name == "Equals" {
-				return of + "NotEquals"
-			}
-			return ""
-		}
-		add("Numeric"+name, opposite("Numeric"), number)
-		add("Date"+name, opposite("Date"), date)
+		add("Numeric"+name, "", number)
+		add("Date"+name, "", date)
 	}
+	all["NumericNotEquals"] = baseOperator{all["NumericEquals"].operatorFamily, true}
+	all["DateNotEquals"] = baseOperator{all["DateEquals"].operatorFamily, true}
 	return all
 }()
 
@@ -246,12 +237,7 @@ func (c *condition) holds(r *Request) bool {
 func (c *condition) holdsFor(values []string, r *Request) bool {
 	switch {
 	case c.null:
-		for i := range c.operands {
-			if c.operands[i].truth == (len(values) == 0) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(c.operands, func(o operand) bool { return o.truth == (len(values) == 0) })
 	case len(values) == 0:
 		return c.ifExists || c.qualifier == allOf || c.negated && c.qualifier == single
 	}

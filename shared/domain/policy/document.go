@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -63,9 +64,7 @@ func (d *Document) String() string { return d.text }
 // Principals returns the sorted ids of the access keys that the policy names.
 func (d *Document) Principals() (ids []string) {
 	for _, s := range d.statements {
-		for id := range s.principals.ids {
-			ids = append(ids, id)
-		}
+		ids = slices.AppendSeq(ids, maps.Keys(s.principals.ids))
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -146,14 +145,7 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	if !minio && len(text) > MaxBytes {
 		return nil, malformed("", "A policy has at most %d bytes", MaxBytes)
 	}
-	var compact bytes.Buffer
-	if err := json.Compact(&compact, text); err != nil || compact.Len() == 0 || compact.Bytes()[0] != '{' {
-		return nil, malformed("Policies must be valid JSON and the first byte must be '{'", "")
-	}
-	if err := rejectDuplicateKeys(json.NewDecoder(bytes.NewReader(text))); err != nil {
-		return nil, err
-	}
-	top, err := parseObject(compact.Bytes(), "Version", "Id", "Statement")
+	compact, top, err := parseTopLevel(text, "Version", "Id", "Statement")
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +160,7 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	if top["Statement"] == nil {
 		return nil, malformed("Missing required field Statement", "")
 	}
-	d := &Document{text: compact.String(), minio: minio}
+	d := &Document{text: compact, minio: minio}
 	if bucket != nil {
 		d.bucket = *bucket
 	}
@@ -190,6 +182,20 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 		return nil, malformed("Could not parse the policy: Statement is empty!", "")
 	}
 	return d, nil
+}
+
+// parseTopLevel checks the JSON syntax of a document, and returns its compact text and its members,
+// which must be among the given names.
+func parseTopLevel(text []byte, names ...string) (string, map[string]json.RawMessage, error) {
+	var compact bytes.Buffer
+	if json.Compact(&compact, text) != nil || !bytes.HasPrefix(compact.Bytes(), []byte("{")) {
+		return "", nil, malformed("Policies must be valid JSON and the first byte must be '{'", "")
+	}
+	if err := rejectDuplicateKeys(json.NewDecoder(bytes.NewReader(text))); err != nil {
+		return "", nil, err
+	}
+	top, err := parseObject(compact.Bytes(), names...)
+	return compact.String(), top, err
 }
 
 // parseObject parses a JSON object, and rejects members whose names are not among the given names.

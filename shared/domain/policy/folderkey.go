@@ -102,7 +102,7 @@ func (s *statement) splitLegalHold() (*statement, error) {
 	hold := *s
 	hold.actions, hold.conditions = actionSet{}, nil
 	hold.actions.add(actionIndex["s3:putobjectlegalhold"])
-	s.actions = s.actions.minus(hold.actions)
+	s.actions.remove(actionIndex["s3:putobjectlegalhold"])
 	return &hold, hold.parseConditions(map[string]json.RawMessage{
 		"Condition": json.RawMessage(`{"StringEquals":{"s3:object-lock-legal-hold":"ON"}}`),
 	}, nil, false)

@@ -1,9 +1,9 @@
 package policy
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -59,11 +59,8 @@ func joinWithPrincipals(texts [][]byte, edit func(map[string]json.RawMessage) (b
 			if err := json.Unmarshal(one, &s); err != nil || s == nil {
 				return nil, malformed("Invalid policy syntax.", "%.100s is not a JSON object", one)
 			}
-			for name, value := range s {
-				if string(value) == "null" || string(value) == "[]" { // MinIO's libraries write unused elements as null or []
-					delete(s, name)
-				}
-			}
+			// MinIO's libraries write unused elements as null or [].
+			maps.DeleteFunc(s, func(_ string, v json.RawMessage) bool { return string(v) == "null" || string(v) == "[]" })
 			keep, err := edit(s)
 			if err != nil {
 				return nil, err
@@ -85,14 +82,7 @@ func minioStatements(text []byte) ([]json.RawMessage, error) {
 	if len(text) > MaxBytes {
 		return nil, malformed("", "A policy has at most %d bytes", MaxBytes)
 	}
-	var compact bytes.Buffer
-	if json.Compact(&compact, text) != nil || !bytes.HasPrefix(compact.Bytes(), []byte("{")) {
-		return nil, malformed("Policies must be valid JSON and the first byte must be '{'", "")
-	}
-	if err := rejectDuplicateKeys(json.NewDecoder(bytes.NewReader(text))); err != nil {
-		return nil, err
-	}
-	top, err := parseObject(compact.Bytes(), "Version", "ID", "Id", "Statement")
+	_, top, err := parseTopLevel(text, "Version", "ID", "Id", "Statement")
 	if err != nil {
 		return nil, err
 	}

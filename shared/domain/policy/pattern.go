@@ -121,11 +121,9 @@ func (p pattern) matches(s *matchText) bool {
 	}
 	rest = rest[:len(rest)-len(p[last].text)]
 	for _, piece := range p[1:last] {
-		i := strings.Index(rest, piece.text)
-		if i < 0 {
+		if _, rest, ok = strings.Cut(rest, piece.text); !ok {
 			return false
 		}
-		rest = rest[i+len(piece.text):]
 	}
 	return true
 }
@@ -162,10 +160,7 @@ func (s *matchText) find(piece []rune, from, to int) int {
 		return from
 	}
 	low, high := from/wordBits, (to-len(piece))/wordBits
-	left := make([]uint64, high-low+1)
-	for i := range left {
-		left[i] = ^uint64(0)
-	}
+	left := slices.Repeat([]uint64{^uint64(0)}, high-low+1)
 	left[0] &= ^uint64(0) << (from % wordBits)
 	left[len(left)-1] &= ^uint64(0) >> (wordBits - 1 - (to-len(piece))%wordBits)
 	for at, r := range piece {

@@ -63,8 +63,7 @@ func parseVariable(text string) (part, error) {
 		if len(quoted) < 2 || quoted[0] != '\'' || quoted[len(quoted)-1] != '\'' {
 			return part{}, malformed("", "the default value after the comma in %q must be in single quotes", "${"+text+"}")
 		}
-		quoted = quoted[1 : len(quoted)-1]
-		v.fallback = &quoted
+		v.fallback = new(quoted[1 : len(quoted)-1])
 	}
 	return v, nil
 }
