@@ -78,12 +78,7 @@ const (
 )
 
 // Status returns "Enabled" or "Disabled".
-func (r *LifecycleRule) Status() string {
-	if r.Enabled {
-		return "Enabled"
-	}
-	return "Disabled"
-}
+func (r *LifecycleRule) Status() string { return writeSwitch(r.Enabled).Status }
 
 var lifecycle = &definition[Lifecycle, lifecycleDocument]{
 	about: About{Name: "lifecycle", Title: "This lifecycle rule", S3: S3{

@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"cmp"
 	"crypto/rand"
 	"time"
 
@@ -153,43 +154,36 @@ func (d *ruleDocument) actions(r *LifecycleRule) (err error) {
 	if e == nil {
 		return nil
 	}
-	given := 0
-	if e.Days != nil {
-		given++
-	}
+	r.ExpireMarkers = e.Markers
 	if e.Date != nil {
-		given++
 		r.ExpireAt = e.Date.UTC()
 	}
-	if e.Markers != nil {
-		given++
-		r.ExpireMarkers = e.Markers
-	}
-	if given != 1 {
+	if countTrue(e.Days != nil, e.Date != nil, e.Markers != nil) != 1 {
 		return malformed("Expiration requires one of Days, Date and ExpiredObjectDeleteMarker.")
 	}
 	r.ExpireAfterDays, err = positive(e.Days, "'Days' for Expiration action")
 	return err
 }
 
+func countTrue(conditions ...bool) (n int) {
+	for _, c := range conditions {
+		if c {
+			n++
+		}
+	}
+	return n
+}
+
 func (d *filterDocument) filter() (f Filter, err error) {
-	given := 0
+	given := countTrue(d.Prefix != nil, d.Tag != nil, d.LargerThan != nil, d.SmallerThan != nil, d.And != nil)
 	if d.Prefix != nil {
-		given++
 		f.Prefix = *d.Prefix
 	}
 	if d.Tag != nil {
-		given++
 		f.Tags, err = readTags([]tagElement{*d.Tag})
 	}
 	f.LargerThan, f.SmallerThan = d.LargerThan, d.SmallerThan
-	for _, size := range []*int64{d.LargerThan, d.SmallerThan} {
-		if size != nil {
-			given++
-		}
-	}
 	if a := d.And; a != nil {
-		given++
 		f = Filter{Form: formAnd, LargerThan: a.LargerThan, SmallerThan: a.SmallerThan}
 		if a.Prefix != nil {
 			if f.Prefix = *a.Prefix; f.Prefix == "" {
@@ -213,9 +207,7 @@ func writeLifecycle(rules Lifecycle) *lifecycleDocument {
 	d := &lifecycleDocument{TransitionSize: transitionSize}
 	for i := range rules {
 		r := &rules[i]
-		if r.TransitionSize != "" {
-			d.TransitionSize = r.TransitionSize
-		}
+		d.TransitionSize = cmp.Or(r.TransitionSize, d.TransitionSize)
 		out := ruleDocument{ID: r.ID, Status: r.Status()}
 		if r.Form == formBare {
 			out.Prefix = &r.Prefix

@@ -1,6 +1,9 @@
 package setting
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Events that are sent only to targets with MinIO's format.
 const (
@@ -27,10 +30,7 @@ var minioOnlyEvents = []string{
 
 // MinIOEvent returns MinIO's name of an event.
 func MinIOEvent(event string) string {
-	if name, ok := minioEvents[event]; ok {
-		return name
-	}
-	return event
+	return cmp.Or(minioEvents[event], event)
 }
 
 // minioARN is the ARN prefix of targets with MinIO's format.

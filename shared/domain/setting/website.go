@@ -25,9 +25,9 @@ type Website struct {
 
 // RedirectAll is the redirect target for a whole website.
 type RedirectAll struct {
-	Host string `json:"host"`
+	Host string `json:"host" xml:"HostName"`
 	// Protocol is http or https. If Protocol is empty, the request's protocol is used.
-	Protocol string `json:"protocol,omitempty"`
+	Protocol string `json:"protocol,omitempty" xml:"Protocol,omitempty"`
 }
 
 // RoutingRule redirects the requests that match its conditions.
@@ -59,17 +59,18 @@ const (
 )
 
 type websiteDocument struct {
-	Index *struct {
-		Suffix string `xml:"Suffix"`
-	} `xml:"IndexDocument"`
-	Error *struct {
-		Key string `xml:"Key"`
-	} `xml:"ErrorDocument"`
-	All *struct {
-		Host     string `xml:"HostName"`
-		Protocol string `xml:"Protocol,omitempty"`
-	} `xml:"RedirectAllRequestsTo"`
-	Rules *routingRules `xml:"RoutingRules"`
+	Index *indexDocument `xml:"IndexDocument"`
+	Error *errorDocument `xml:"ErrorDocument"`
+	All   *RedirectAll   `xml:"RedirectAllRequestsTo"`
+	Rules *routingRules  `xml:"RoutingRules"`
+}
+
+type indexDocument struct {
+	Suffix string `xml:"Suffix"`
+}
+
+type errorDocument struct {
+	Key string `xml:"Key"`
 }
 
 type routingRules struct {
@@ -77,17 +78,21 @@ type routingRules struct {
 }
 
 type routingRuleDocument struct {
-	Condition *struct {
-		ErrorCode string `xml:"HttpErrorCodeReturnedEquals,omitempty"`
-		Prefix    string `xml:"KeyPrefixEquals,omitempty"`
-	} `xml:"Condition"`
-	Redirect *struct {
-		Host      string  `xml:"HostName,omitempty"`
-		Code      string  `xml:"HttpRedirectCode,omitempty"`
-		Protocol  string  `xml:"Protocol,omitempty"`
-		KeyPrefix *string `xml:"ReplaceKeyPrefixWith"`
-		Key       *string `xml:"ReplaceKeyWith"`
-	} `xml:"Redirect"`
+	Condition *conditionDocument `xml:"Condition"`
+	Redirect  *redirectDocument  `xml:"Redirect"`
+}
+
+type conditionDocument struct {
+	ErrorCode string `xml:"HttpErrorCodeReturnedEquals,omitempty"`
+	Prefix    string `xml:"KeyPrefixEquals,omitempty"`
+}
+
+type redirectDocument struct {
+	Host      string  `xml:"HostName,omitempty"`
+	Code      string  `xml:"HttpRedirectCode,omitempty"`
+	Protocol  string  `xml:"Protocol,omitempty"`
+	KeyPrefix *string `xml:"ReplaceKeyPrefixWith"`
+	Key       *string `xml:"ReplaceKeyWith"`
 }
 
 var website = &definition[*Website, websiteDocument]{
@@ -163,10 +168,7 @@ func validTarget(host, protocol string, needed bool) error {
 }
 
 func (d *websiteDocument) read() (*Website, error) {
-	w := &Website{}
-	if d.All != nil {
-		w.RedirectAll = &RedirectAll{Host: d.All.Host, Protocol: d.All.Protocol}
-	}
+	w := &Website{RedirectAll: d.All}
 	if d.Index != nil {
 		w.IndexDocument = d.Index.Suffix
 	}
@@ -214,21 +216,12 @@ func (d *routingRuleDocument) read() (r RoutingRule, err error) {
 }
 
 func writeWebsite(w *Website) *websiteDocument {
-	d := &websiteDocument{}
-	if all := w.RedirectAll; all != nil {
-		d.All = &struct {
-			Host     string `xml:"HostName"`
-			Protocol string `xml:"Protocol,omitempty"`
-		}{all.Host, all.Protocol}
-		return d
+	if w.RedirectAll != nil {
+		return &websiteDocument{All: w.RedirectAll}
 	}
-	d.Index = &struct {
-		Suffix string `xml:"Suffix"`
-	}{w.IndexDocument}
+	d := &websiteDocument{Index: &indexDocument{w.IndexDocument}}
 	if w.ErrorDocument != "" {
-		d.Error = &struct {
-			Key string `xml:"Key"`
-		}{w.ErrorDocument}
+		d.Error = &errorDocument{w.ErrorDocument}
 	}
 	if len(w.Rules) == 0 {
 		return d
@@ -243,18 +236,9 @@ func writeWebsite(w *Website) *websiteDocument {
 	for _, r := range w.Rules {
 		var out routingRuleDocument
 		if r.KeyPrefix != "" || r.ErrorCode != 0 {
-			out.Condition = &struct {
-				ErrorCode string `xml:"HttpErrorCodeReturnedEquals,omitempty"`
-				Prefix    string `xml:"KeyPrefixEquals,omitempty"`
-			}{number(r.ErrorCode), r.KeyPrefix}
+			out.Condition = &conditionDocument{number(r.ErrorCode), r.KeyPrefix}
 		}
-		out.Redirect = &struct {
-			Host      string  `xml:"HostName,omitempty"`
-			Code      string  `xml:"HttpRedirectCode,omitempty"`
-			Protocol  string  `xml:"Protocol,omitempty"`
-			KeyPrefix *string `xml:"ReplaceKeyPrefixWith"`
-			Key       *string `xml:"ReplaceKeyWith"`
-		}{r.To.Host, number(r.To.Code), r.To.Protocol, r.To.KeyPrefix, r.To.Key}
+		out.Redirect = &redirectDocument{r.To.Host, number(r.To.Code), r.To.Protocol, r.To.KeyPrefix, r.To.Key}
 		d.Rules.Rules = append(d.Rules.Rules, out)
 	}
 	return d
