@@ -35,18 +35,17 @@ func (f *Forecast) With(c Cluster, more Node) (*Growth, error) {
 		return nil, err
 	}
 	gained := make([]int64, len(c.Nodes))
-	var most int64
 	for p, set := range a.Assign {
 		for _, n := range set {
 			id := a.Nodes[n]
 			if _, held := f.placement.JoinedAt(layout.Partition(p), id); held {
 				continue
 			}
-			i := int(id[0])<<8 | int(id[1])
+			i := indexOf(id)
 			gained[i] += f.partition
-			most = max(most, gained[i])
 		}
 	}
+	most := slices.Max(gained)
 	return &Growth{larger, more, int64(a.Moves) * f.partition, time.Duration(float64(most) / float64(c.Bandwidth) * float64(time.Second))}, nil
 }
 

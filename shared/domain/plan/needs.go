@@ -1,6 +1,9 @@
 package plan
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // Needs estimates the resources of the most loaded machine, if it runs a metadata node, a block
 // node and a gateway.
@@ -34,10 +37,7 @@ const (
 )
 
 func (f *Forecast) needs(c *Cluster) Needs {
-	n := Needs{Objects: c.Objects}
-	if n.Objects == 0 {
-		n.Objects = f.Objects
-	}
+	n := Needs{Objects: cmp.Or(c.Objects, f.Objects)}
 	var used, most int64
 	inZone := map[string]int64{}
 	for _, s := range f.Nodes {

@@ -136,7 +136,7 @@ func Make(c Cluster) (*Forecast, error) {
 	f := &Forecast{Copies: c.Copies, Usable: a.PartitionBytes << c.PartitionBits, placement: ring, partition: a.PartitionBytes}
 	f.Objects = f.Usable / c.ObjectBytes
 	f.share(&c)
-	f.tolerate(&c)
+	f.Away, f.Lost = Tolerated(ring, c.zones())
 	f.risk(&c)
 	f.Needs = f.needs(&c)
 	if f.Witness = f.witness(&c, a); c.Witness {
@@ -174,9 +174,7 @@ func (c *Cluster) complete() error {
 	if c.Witness && c.Copies%2 == 1 {
 		return fault.New(fault.Invalid, "a witness needs an even replication factor, not %d", c.Copies)
 	}
-	if c.PartitionBits == 0 {
-		c.PartitionBits = layout.BitsFor(len(c.Nodes))
-	}
+	c.PartitionBits = cmp.Or(c.PartitionBits, layout.BitsFor(len(c.Nodes)))
 	a := &c.Assumptions
 	a.DiskFailures = cmp.Or(a.DiskFailures, Usual.DiskFailures)
 	a.ZoneFailures = cmp.Or(a.ZoneFailures, Usual.ZoneFailures)
@@ -203,22 +201,15 @@ func idOf(i int) (id object.NodeID) {
 	return id
 }
 
-// indexes maps the layout's nodes to their indexes in Cluster.Nodes.
-func (f *Forecast) indexes() []int {
-	all := make([]int, len(f.placement.Nodes))
-	for i, id := range f.placement.Nodes {
-		all[i] = int(id[0])<<8 | int(id[1])
-	}
-	return all
-}
+// indexOf is the inverse of idOf.
+func indexOf(id object.NodeID) int { return int(id[0])<<8 | int(id[1]) }
 
 // share computes each node's usage, and marks the nodes that limit the capacity.
 func (f *Forecast) share(c *Cluster) {
 	held := make([]int64, len(c.Nodes))
-	index := f.indexes()
 	for _, set := range f.placement.Assign {
 		for _, n := range set {
-			held[index[n]]++
+			held[indexOf(f.placement.Nodes[n])]++
 		}
 	}
 	for i, n := range c.Nodes {
@@ -227,9 +218,6 @@ func (f *Forecast) share(c *Cluster) {
 		f.Nodes = append(f.Nodes, s)
 	}
 }
-
-// tolerate computes the failures that every partition survives.
-func (f *Forecast) tolerate(c *Cluster) { f.Away, f.Lost = Tolerated(f.placement, c.zones()) }
 
 // zones maps the layout's node ids to their zones.
 func (c *Cluster) zones() map[object.NodeID]string {
@@ -284,20 +272,17 @@ const year = 365 * 24 * time.Hour
 // risk estimates the repair time, and the probability that all replicas are lost before one of them
 // is restored.
 func (f *Forecast) risk(c *Cluster) {
-	var disks int
 	var most int64
 	sets := map[string]float64{} // for each replica set, its number of disk combinations
-	index := f.indexes()
 	for _, set := range f.placement.Assign {
 		combinations := 1.0
 		for _, n := range set {
-			combinations *= float64(len(c.Nodes[index[n]].Disks))
+			combinations *= float64(len(c.Nodes[indexOf(f.placement.Nodes[n])].Disks))
 		}
 		sets[fmt.Sprint(slices.Sorted(slices.Values(set)))] = combinations
 	}
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
-		disks += len(n.Disks)
 		for _, d := range n.Disks {
 			most = max(most, int64(float64(d)*float64(n.Used)/float64(n.Bytes())))
 		}
