@@ -69,14 +69,13 @@ func (s *Store) SetPolicy(ctx context.Context, name string, text json.RawMessage
 	if err := catalog.ValidName("policy", name); err != nil {
 		return 0, err
 	}
-	_, rev, err := upsert(ctx, s, prefixPol+escapeName(name), func(p *catalog.NamedPolicy) error {
+	return upsert(ctx, s, prefixPol+escapeName(name), func(p *catalog.NamedPolicy) error {
 		if p.Text = text; p.Created.IsZero() {
 			p.Created = now.UTC()
 		}
 		p.Updated = now.UTC()
 		return nil
 	})
-	return rev, err
 }
 
 // DeletePolicy removes a policy. Errors: NotFound.

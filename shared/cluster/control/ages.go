@@ -21,7 +21,7 @@ func (v *View) Age(node object.NodeID) nodeapi.Age {
 // reported values are newer than the recorded values. It drops the clocks of nodes without a role
 // in the layout.
 func (s *Store) NoteAges(ctx context.Context, heard map[object.NodeID]nodeapi.Age, roles []catalog.Role) (catalog.Revision, error) {
-	_, rev, err := upsert(ctx, s, keyAges, func(a *catalog.Ages) error {
+	return upsert(ctx, s, keyAges, func(a *catalog.Ages) error {
 		next, raised := map[string]nodeapi.Age{}, false
 		for _, r := range roles {
 			id := r.Node.String()
@@ -40,5 +40,4 @@ func (s *Store) NoteAges(ctx context.Context, heard map[object.NodeID]nodeapi.Ag
 		a.Nodes = next
 		return nil
 	})
-	return rev, err
 }

@@ -16,7 +16,7 @@ func (s *Store) SetLine(ctx context.Context, zone string, l allowance.Line) (cat
 	if err := l.Validate(); err != nil {
 		return 0, err
 	}
-	_, rev, err := upsert(ctx, s, keyLines, func(all *catalog.Lines) error {
+	return upsert(ctx, s, keyLines, func(all *catalog.Lines) error {
 		if l.IsZero() {
 			if _, limited := all.Zones[zone]; !limited {
 				return catalog.ErrUnchanged
@@ -30,5 +30,4 @@ func (s *Store) SetLine(ctx context.Context, zone string, l allowance.Line) (cat
 		all.Zones[zone] = l
 		return nil
 	})
-	return rev, err
 }

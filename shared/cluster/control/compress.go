@@ -2,6 +2,7 @@ package control
 
 import (
 	"encoding/hex"
+	"slices"
 	"strings"
 )
 
@@ -37,10 +38,8 @@ var phraseReplacer = func() *strings.Replacer {
 // compress appends a record value to b, and reports whether the value was compressed. A value with
 // control characters is appended unchanged, because decompress could not restore such a value.
 func compress(b, value []byte) (_ []byte, short bool) {
-	for _, c := range value {
-		if c < ' ' {
-			return append(b, value...), false
-		}
+	if slices.ContainsFunc(value, func(c byte) bool { return c < ' ' }) {
+		return append(b, value...), false
 	}
 	s := phraseReplacer.Replace(string(value))
 	for i := 0; i < len(s); {

@@ -2,6 +2,7 @@ package control
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -127,11 +128,7 @@ func (m *Mirror) Warnings() []string {
 // accept reports whether the mirror may publish the state s, and sets the error that Doubt returns.
 func (m *Mirror) accept(ctx context.Context, s *state) bool {
 	m.mu.Lock()
-	known := m.state
-	if known == nil {
-		known = m.known
-	}
-	err := s.continues(known)
+	err := s.continues(cmp.Or(m.state, m.known))
 	m.mu.Unlock()
 	if err != nil {
 		m.distrust(ctx, err)
@@ -148,11 +145,8 @@ func (m *Mirror) accept(ctx context.Context, s *state) bool {
 // process has never seen a cluster.
 func (m *Mirror) distrust(ctx context.Context, why error) {
 	m.mu.Lock()
-	shown, known := m.state, m.known
+	shown, known := cmp.Or(m.state, m.known), m.known
 	m.mu.Unlock()
-	if shown == nil {
-		shown = known
-	}
 	if shown == nil || shown.cluster.ID == "" {
 		return
 	}
@@ -166,8 +160,7 @@ func (m *Mirror) distrust(ctx context.Context, why error) {
 
 // Reason returns the message of an error from Doubt or Recover, without the error's kind.
 func Reason(why error) string {
-	var e *fault.Error
-	if errors.As(why, &e) && e.Msg != "" {
+	if e, ok := errors.AsType[*fault.Error](why); ok && e.Msg != "" {
 		return e.Msg
 	}
 	return why.Error()
@@ -179,11 +172,8 @@ func Reason(why error) string {
 func (m *Mirror) Known() (cluster string, revision catalog.Revision) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch {
-	case m.state != nil:
-		return m.state.cluster.ID, m.state.revision
-	case m.known != nil:
-		return m.known.cluster.ID, m.known.revision
+	if s := cmp.Or(m.state, m.known); s != nil {
+		return s.cluster.ID, s.revision
 	}
 	return "", 0
 }

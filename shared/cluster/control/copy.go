@@ -44,7 +44,7 @@ func ReadCopy(file string) (*Copy, error) {
 		return nil, fault.Wrap(fault.Denied, err, "copy of the control state")
 	}
 	defer f.Close()
-	c, err := readCopy(f)
+	c, err := DecodeCopy(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -52,21 +52,8 @@ func ReadCopy(file string) (*Copy, error) {
 	return c, nil
 }
 
-// DecodeCopy is like ReadCopy, but reads an export that another process sent. Errors: Corrupt,
-// NotImplemented.
-func DecodeCopy(r io.Reader) (*Copy, error) { return readCopy(r) }
-
-// Members returns the storage nodes of the layout in the export.
-func (c *Copy) Members() (nodes []object.NodeID) {
-	if c.state.layout != nil {
-		for _, r := range c.state.layout.Roles {
-			nodes = append(nodes, r.Node)
-		}
-	}
-	return nodes
-}
-
-func readCopy(r io.Reader) (*Copy, error) {
+// DecodeCopy is like ReadCopy, but reads an export from r. Errors: Corrupt, NotImplemented.
+func DecodeCopy(r io.Reader) (*Copy, error) {
 	s := newState(slog.New(slog.DiscardHandler)) // unreadable records are logged when the state is used
 	head, whole, err := readExport(r, func(head exportHeader, l exportLine) {
 		// Exports written by earlier versions of Hangar have no revision per record. A record without a
@@ -85,6 +72,16 @@ func readCopy(r io.Reader) (*Copy, error) {
 		s.complete = s.revision
 	}
 	return &Copy{Revision: s.revision, Cluster: s.cluster.ID, state: s, whole: whole}, nil
+}
+
+// Members returns the storage nodes of the layout in the export.
+func (c *Copy) Members() (nodes []object.NodeID) {
+	if c.state.layout != nil {
+		for _, r := range c.state.layout.Roles {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
 }
 
 // Newest returns the export file with the highest revision. It skips files that do not exist, and

@@ -18,14 +18,11 @@ type Defaults struct {
 
 // NoteDefaults adds an access key and a bucket to the Defaults record. Empty names are ignored.
 func (s *Store) NoteDefaults(ctx context.Context, key, bucket string) error {
-	_, _, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error {
+	_, err := upsert(ctx, s, keyDefaults, func(d *Defaults) error {
 		known := true
-		for _, x := range []struct {
-			name string
-			all  *[]string
-		}{{key, &d.Keys}, {bucket, &d.Buckets}} {
-			if x.name != "" && !slices.Contains(*x.all, x.name) {
-				*x.all, known = append(*x.all, x.name), false
+		for list, name := range map[*[]string]string{&d.Keys: key, &d.Buckets: bucket} {
+			if name != "" && !slices.Contains(*list, name) {
+				*list, known = append(*list, name), false
 			}
 		}
 		if known {
@@ -38,10 +35,7 @@ func (s *Store) NoteDefaults(ctx context.Context, key, bucket string) error {
 
 func (s *Store) defaults(ctx context.Context) (Defaults, error) {
 	d, _, err := load[Defaults](ctx, s, keyDefaults)
-	if d == nil {
-		d = new(Defaults)
-	}
-	return *d, err
+	return valueOf(d), err
 }
 
 // IsDefaultBucket reports whether the Defaults record lists a global alias.

@@ -51,6 +51,13 @@ type exportLine struct {
 	Deleted bool `json:"deleted,omitempty"`
 }
 
+func (s packedRecord) exportLine() exportLine {
+	if s.is(isMarker) {
+		return exportLine{Key: s.key(), Revision: s.rev(), Deleted: true}
+	}
+	return exportLine{Key: s.key(), Revision: s.rev(), Value: s.value()}
+}
+
 var errNotCaughtUp = fault.New(fault.Unavailable, "the control mirror has not caught up yet")
 
 // Export writes the mirror's records to a file. The file has mode 0600, because it contains
@@ -68,7 +75,7 @@ func (v *View) export(path string) (size int64, err error) {
 	head := exportHeader{Format: exportFormat, Revision: v.Revision, Cluster: v.Cluster.ID, Access: v.Access, Markers: map[string]catalog.Revision{}}
 	lines := func(yield func(exportLine) bool) {
 		for s := range under(v.records, "") {
-			if !s.is(isMarker) && !yield(exportLine{Key: s.key(), Value: s.value(), Revision: s.rev()}) {
+			if !s.is(isMarker) && !yield(s.exportLine()) {
 				return
 			}
 		}
@@ -94,11 +101,7 @@ func (v *View) exportChanges(path string, keys []string) (size int64, err error)
 			if !ok {
 				continue // the record was deleted, and its delete marker has been removed too
 			}
-			l := exportLine{Key: key, Revision: s.rev(), Deleted: s.is(isMarker)}
-			if !l.Deleted {
-				l.Value = s.value()
-			}
-			if !yield(l) {
+			if !yield(s.exportLine()) {
 				return
 			}
 		}

@@ -91,7 +91,7 @@ func (s *Store) ChangeKeyring(ctx context.Context, change func(*sealkey.Draft) e
 		}
 		roots = valueOf(v.roots.Load())
 	}
-	_, rev, err := upsert(ctx, s, keyKeyring, func(k *keyringRecord) error {
+	rev, err := upsert(ctx, s, keyKeyring, func(k *keyringRecord) error {
 		next, err := sealkey.Open(roots, &k.Keyring).Change(time.Now(), change)
 		if errors.Is(err, sealkey.ErrUnchanged) {
 			return catalog.ErrUnchanged
@@ -153,13 +153,12 @@ const keyBacklog = "backlog"
 // callback reports whether it modified the record. If the record was never written, its pass number
 // (the round) is 0.
 func (s *Store) ChangeBacklog(ctx context.Context, change func(*catalog.Backlog) bool) (catalog.Revision, error) {
-	_, rev, err := upsert(ctx, s, keyBacklog, func(b *catalog.Backlog) error {
+	return upsert(ctx, s, keyBacklog, func(b *catalog.Backlog) error {
 		if !change(b) {
 			return catalog.ErrUnchanged
 		}
 		return nil
 	})
-	return rev, err
 }
 
 // AddSeals records the ids of root keys with which gateways may have encrypted objects.

@@ -24,8 +24,7 @@ func (s *Store) Staged(ctx context.Context) (*catalog.StagedLayout, catalog.Revi
 
 // StageLayout applies change to the staged changes, which may be empty.
 func (s *Store) StageLayout(ctx context.Context, change func(*catalog.StagedLayout) error) (catalog.Revision, error) {
-	_, rev, err := upsert(ctx, s, keyStaged, change)
-	return rev, err
+	return upsert(ctx, s, keyStaged, change)
 }
 
 // RevertLayout drops the staged changes.
@@ -119,8 +118,7 @@ func (v *View) PastLayouts(now time.Time) []catalog.PastLayout {
 
 // NoteLayout adds the layout l to the history. It is idempotent.
 func (s *Store) NoteLayout(ctx context.Context, l *catalog.Layout, now time.Time) (catalog.Revision, error) {
-	_, rev, err := upsert(ctx, s, keyHistory, func(h *catalog.History) error { return h.Note(l, now) })
-	return rev, err
+	return upsert(ctx, s, keyHistory, func(h *catalog.History) error { return h.Note(l, now) })
 }
 
 // TryLease acquires or renews the lease for the candidate c, if c.Consider decides to try. It
@@ -143,7 +141,7 @@ func (s *Store) TryLease(ctx context.Context, c *catalog.Candidate) (held bool, 
 
 // ReleaseLease releases the lease if the candidate c holds it.
 func (s *Store) ReleaseLease(ctx context.Context, c *catalog.Candidate) error {
-	_, _, err := upsert(ctx, s, keyLease, func(l *catalog.Lease) error {
+	_, err := upsert(ctx, s, keyLease, func(l *catalog.Lease) error {
 		if l.Holder != c.Holder {
 			return catalog.ErrUnchanged
 		}

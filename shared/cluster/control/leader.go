@@ -42,8 +42,5 @@ func Keepers(ctx context.Context, nc *nats.Conn) (names []string, err error) {
 // elected. Errors: Unavailable.
 func StepDown(ctx context.Context, nc *nats.Conn) error {
 	_, err := nc.RequestWithContext(ctx, stepDownSubject, nil)
-	if err != nil {
-		return unavailable(err)
-	}
-	return nil
+	return unavailable(err)
 }

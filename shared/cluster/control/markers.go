@@ -59,7 +59,7 @@ func (s *Store) ForgetMarkers(ctx context.Context, m *Mirror, now time.Time) err
 	}
 	written, old := m.oldMarkers()
 	if written.step(now, m.View().Revision) {
-		_, _, err := upsert(ctx, s, keyMarkers, func(k *Markers) error {
+		_, err := upsert(ctx, s, keyMarkers, func(k *Markers) error {
 			if !k.step(now, m.View().Revision) {
 				return catalog.ErrUnchanged // another process has already advanced the record
 			}

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -11,10 +12,7 @@ import (
 // Stalled returns the reason why the mirror does not currently apply the control stream, or nil. It
 // makes no request.
 func (m *Mirror) Stalled() error {
-	if doubt := m.Doubt(); doubt != nil {
-		return doubt
-	}
-	return m.lastResult.Load().err
+	return cmp.Or(m.Doubt(), m.lastResult.Load().err)
 }
 
 // Verify reads all records from the nearest replica of the control stream, and compares them with

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ import (
 // revision, which makes the restored records newer than any revision that a process has seen. No
 // other process may write during Restore.
 func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (catalog.Revision, error) {
-	c, err := readCopy(r) // verify the whole export before changing the stream
+	c, err := DecodeCopy(r) // verify the whole export before changing the stream
 	if err != nil {
 		return 0, err
 	}
@@ -228,10 +229,7 @@ func (r *reader) readToEnd(ctx context.Context) error {
 // it is gone. The caller must have checked that no process has seen a newer state.
 func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, error) {
 	m.mu.Lock()
-	known := m.state
-	if known == nil {
-		known = m.known
-	}
+	known := cmp.Or(m.state, m.known)
 	if known == nil {
 		m.mu.Unlock()
 		return 0, fault.New(fault.NotFound, "this process has no copy of the control state")

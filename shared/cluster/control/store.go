@@ -185,10 +185,7 @@ func (s *Store) read(ctx context.Context, key string) (e entry, err error) {
 		}
 		return err
 	})
-	if err != nil {
-		return e, unavailable(err)
-	}
-	return e, nil
+	return e, unavailable(err)
 }
 
 // maxRecordKey has room for a name of 128 bytes that are all escaped.
@@ -385,8 +382,9 @@ func modify[T any](ctx context.Context, s *Store, key string, missing error, cha
 
 // upsert is modify for a record that counts as its zero value while there is
 // none.
-func upsert[T any](ctx context.Context, s *Store, key string, change func(*T) error) (*T, catalog.Revision, error) {
-	return modifyOr(ctx, s, key, func() (*T, error) { return new(T), nil }, change)
+func upsert[T any](ctx context.Context, s *Store, key string, change func(*T) error) (catalog.Revision, error) {
+	_, rev, err := modifyOr(ctx, s, key, func() (*T, error) { return new(T), nil }, change)
+	return rev, err
 }
 
 func modifyOr[T any](ctx context.Context, s *Store, key string, missing func() (*T, error), change func(*T) error) (*T, catalog.Revision, error) {

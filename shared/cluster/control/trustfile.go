@@ -42,11 +42,7 @@ func (s packedRecord) MarshalJSON() ([]byte, error) {
 	if s == "" {
 		return []byte("null"), nil
 	}
-	l := exportLine{Key: s.key(), Revision: s.rev(), Deleted: s.is(isMarker)}
-	if !l.Deleted {
-		l.Value = s.value()
-	}
-	return json.Marshal(l)
+	return json.Marshal(s.exportLine())
 }
 
 // UnmarshalJSON implements json.Unmarshaler, for the trust file.

@@ -2,6 +2,7 @@ package control
 
 import (
 	"bytes"
+	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
@@ -267,9 +268,4 @@ func placeholder(key string, refused packedRecord) packedRecord {
 
 // unverified returns the View that matches the control stream, including the records that failed
 // verification.
-func (v *View) unverified() *View {
-	if v.stream != nil {
-		return v.stream
-	}
-	return v
-}
+func (v *View) unverified() *View { return cmp.Or(v.stream, v) }

@@ -218,12 +218,7 @@ func (v *View) Tokens() []*catalog.Token {
 
 // Token returns an admin token, nil when there is none.
 func (v *View) Token(id string) *catalog.Token {
-	if s, ok := get(v.records, prefixTok, id); ok && s.exists() {
-		if t, err := decodeRecord[catalog.Token](s.value()); err == nil {
-			return t
-		}
-	}
-	return nil
+	return recordByKey[catalog.Token](v, keyOfToken(id))
 }
 
 // Beginning iterates over the buckets whose id, padded to the length of Garage's ids, begins with
@@ -307,9 +302,7 @@ func (v *View) ByPolicy(id object.BucketID) (keys []string) {
 // alias, sorted by id.
 func (v *View) Known(k *catalog.Key) (all []*catalog.Bucket) {
 	ids := slices.AppendSeq(slices.Collect(v.permittedBuckets(k.ID)), maps.Keys(v.Parts(k)))
-	for _, id := range k.Aliases {
-		ids = append(ids, id)
-	}
+	ids = slices.AppendSeq(ids, maps.Values(k.Aliases))
 	slices.SortFunc(ids, func(a, b object.BucketID) int { return slices.Compare(a[:], b[:]) })
 	for _, id := range slices.Compact(ids) {
 		if b := v.Bucket(id); b != nil {
