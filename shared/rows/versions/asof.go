@@ -23,11 +23,7 @@ type State struct {
 func (s Store) AsOf(ctx context.Context, at Location, t time.Time) (State, error) {
 	micros := uint64(max(t.UnixMicro(), 0))
 	return retryIfMissing(func() (state State, err error) {
-		row, err := s.Rows.Get(ctx, at.row())
-		if err != nil {
-			return state, err
-		}
-		c, err := s.begin(ctx, at, row)
+		c, err := s.read(ctx, at)
 		if err != nil {
 			return state, err
 		}

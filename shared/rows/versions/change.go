@@ -45,6 +45,15 @@ type newRow struct {
 	value *metaapi.Value
 }
 
+// read fetches the object's row, and returns a Change for inspecting its versions.
+func (s Store) read(ctx context.Context, at Location) (*Change, error) {
+	row, err := s.Rows.Get(ctx, at.row())
+	if err != nil {
+		return nil, err
+	}
+	return s.begin(ctx, at, row)
+}
+
 func (s Store) begin(ctx context.Context, at Location, row metaapi.Row) (c *Change, err error) {
 	c = &Change{s: s, ctx: ctx, at: at, Row: row, exists: row.Value != nil}
 	if !c.exists {

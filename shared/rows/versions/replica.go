@@ -107,11 +107,8 @@ func (c *Change) takeNull(namedReplica bool) (_ *record.ObjectHead, content []by
 		return nil, nil, nil
 	}
 	c.setApart()
-	found, err := c.Find(record.VersionName{})
-	if errors.Is(err, ErrNoSuchVersion) {
-		return nil, nil, nil
-	}
-	if err != nil {
+	found, err := c.findAny(record.VersionName{})
+	if err != nil || found == nil {
 		return nil, nil, err
 	}
 	null := *found

@@ -83,11 +83,7 @@ func (s Store) Export(ctx context.Context, at Location, name record.VersionName)
 
 func (s Store) match(ctx context.Context, at Location, versioned bool, find func(*Change) (*record.ObjectHead, error)) (Match, error) {
 	m, err := retryIfMissing(func() (m Match, err error) {
-		row, err := s.Rows.Get(ctx, at.row())
-		if err != nil {
-			return m, err
-		}
-		c, err := s.begin(ctx, at, row)
+		c, err := s.read(ctx, at)
 		if err != nil {
 			return m, err
 		}
@@ -95,7 +91,7 @@ func (s Store) match(ctx context.Context, at Location, versioned bool, find func
 		if err != nil || head == nil {
 			return Match{Occupied: !versioned && c.exists}, err
 		}
-		m.Found = &Found{Row: row, ObjectHead: *head, Latest: head == c.Latest()}
+		m.Found = &Found{Row: c.Row, ObjectHead: *head, Latest: head == c.Latest()}
 		m.Found.Content, err = c.contentOf(head)
 		return m, err
 	})

@@ -76,8 +76,7 @@ func (s Store) Update(ctx context.Context, at Location, decide func(*Change) err
 	}
 	out := Outcome{Written: written, Removed: last.removed, obsolete: append(spare, last.obsolete...)}
 	if last.exists {
-		latest := last.object.ObjectHead
-		out.Latest = &latest
+		out.Latest = new(last.object.ObjectHead)
 	}
 	return out, nil
 }
@@ -170,12 +169,8 @@ func (s Store) version(ctx context.Context, at Location, name record.VersionName
 	if name.Serial != 0 {
 		reading.Go(func() { content, contentErr = s.Rows.Get(ctx, record.ContentKey(at.Bucket, at.Key, name)) })
 	}
-	row, err := s.Rows.Get(ctx, at.row())
+	c, err := s.read(ctx, at)
 	reading.Wait()
-	if err != nil {
-		return nil, err
-	}
-	c, err := s.begin(ctx, at, row)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +178,7 @@ func (s Store) version(ctx context.Context, at Location, name record.VersionName
 	if err != nil {
 		return nil, err
 	}
-	f := &Found{Row: row, ObjectHead: *head, Latest: head == c.Latest()}
+	f := &Found{Row: c.Row, ObjectHead: *head, Latest: head == c.Latest()}
 	switch {
 	case f.Latest:
 		f.Content = c.object.Content
@@ -228,11 +223,7 @@ func (s Store) ByID(ctx context.Context, at Location, id object.VersionID) (*Fou
 		return nil, err
 	}
 	found, err := retryIfMissing(func() (*Found, error) {
-		row, err := s.Rows.Get(ctx, at.row())
-		if err != nil {
-			return nil, err
-		}
-		c, err := s.begin(ctx, at, row)
+		c, err := s.read(ctx, at)
 		if err != nil {
 			return nil, err
 		}

@@ -114,19 +114,15 @@ func (u Uploads) Remove(ctx context.Context, held HeldUpload) error {
 
 func (u Uploads) removeParts(ctx context.Context, held HeldUpload) error {
 	var failed error
-	var numbers []int
+	var gone []metaapi.Change
 	for number := range u.Parts(ctx, held.Bucket, held.Key, held.ID, 0, partRows, &failed) {
-		numbers = append(numbers, number)
+		gone = append(gone, metaapi.Change{
+			Key:    record.PartKey(held.Bucket, held.Key, held.ID, number),
+			Decide: func(metaapi.Row) (*metaapi.Value, error) { return nil, nil },
+		})
 	}
 	if failed != nil {
 		return failed
-	}
-	gone := make([]metaapi.Change, len(numbers))
-	for i, number := range numbers {
-		gone[i] = metaapi.Change{
-			Key:    record.PartKey(held.Bucket, held.Key, held.ID, number),
-			Decide: func(metaapi.Row) (*metaapi.Value, error) { return nil, nil },
-		}
 	}
 	for _, c := range u.Rows.UpdateMany(ctx, gone) {
 		if c.Err != nil {
