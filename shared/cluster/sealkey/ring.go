@@ -1,7 +1,6 @@
 package sealkey
 
 import (
-	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -44,19 +43,11 @@ type opened struct {
 }
 
 func newOpened(k Key) *opened {
-	derived, err := hkdf.Key(sha256.New, k.secret[:], nil, "hangar siv", daead.AESSIVKeySize)
-	if err != nil {
-		panic(err) // fails only for an invalid length
-	}
-	siv, err := daead.NewAESSIV(derived)
+	siv, err := daead.NewAESSIV(k.derive("hangar siv", daead.AESSIVKeySize))
 	if err != nil {
 		panic(err) // fails only for an invalid key size
 	}
-	mac, err := hkdf.Key(sha256.New, k.secret[:], nil, "hangar mac", sha256.Size)
-	if err != nil {
-		panic(err) // fails only for an invalid length
-	}
-	return &opened{k, siv, mac}
+	return &opened{k, siv, k.derive("hangar mac", sha256.Size)}
 }
 
 // seal encrypts with AES-SIV, which is deterministic. The parameter `of` is the associated data.

@@ -62,12 +62,15 @@ func FromSecret(secret []byte) (Key, error) {
 func (k Key) Secret() []byte { return k.secret[:] }
 
 // ID derives the key's id.
-func (k Key) ID() (id ID) {
-	b, err := hkdf.Key(sha256.New, k.secret[:], nil, "hangar seal id", len(id))
+func (k Key) ID() ID { return ID(k.derive("hangar seal id", len(ID{}))) }
+
+// derive returns n bytes of key material for the given purpose, by HKDF-SHA256.
+func (k Key) derive(purpose string, n int) []byte {
+	b, err := hkdf.Key(sha256.New, k.secret[:], nil, purpose, n)
 	if err != nil {
 		panic(err) // fails only for an invalid length
 	}
-	return ID(b)
+	return b
 }
 
 // Format implements fmt.Formatter. Every format verb prints the key's id, never the key material.
