@@ -74,37 +74,25 @@ var ofSettings = json.RawMessage(`"see settings"`)
 // Serve answers requests of gateways with b and m until stop is called. Any one of
 // the admin processes that serve gets each request.
 func Serve(srv rpc.Server, b Buckets, m Management) (stop func(), err error) {
-	var stops []func()
-	stop = func() {
-		for _, stop := range stops {
-			stop()
-		}
-	}
 	set := handler(func(ctx context.Context, q setRequest) (createAnswer, error) { return q.serve(ctx, b, "cors") })
-	for op, h := range map[string]rpc.Handler{
-		opCreate: handler(func(ctx context.Context, q createRequest) (createAnswer, error) {
+	return rpc.HandleEach(srv.HandleQueue, map[string]rpc.Handler{
+		rpc.AnySubject(service, opCreate): handler(func(ctx context.Context, q createRequest) (createAnswer, error) {
 			id, err := b.Create(audit.From(ctx, q.Origin), q.KeyID, q.Name)
 			return createAnswer{Bucket: id}, err
 		}),
-		opDelete: handler(func(ctx context.Context, q deleteRequest) (empty, error) {
+		rpc.AnySubject(service, opDelete): handler(func(ctx context.Context, q deleteRequest) (empty, error) {
 			return empty{}, b.Delete(audit.From(ctx, q.Origin), q.KeyID, q.Bucket)
 		}),
-		opLifecycle: handler(func(ctx context.Context, q setRequest) (createAnswer, error) { return q.serve(ctx, b, "lifecycle") }),
-		opSet: func(ctx context.Context, in rpc.Message) (rpc.Message, error) {
+		rpc.AnySubject(service, opLifecycle): handler(func(ctx context.Context, q setRequest) (createAnswer, error) {
+			return q.serve(ctx, b, "lifecycle")
+		}),
+		rpc.AnySubject(service, opSet): func(ctx context.Context, in rpc.Message) (rpc.Message, error) {
 			if q, err := decode[setRequest](in.Head); err == nil && q.Call != nil {
 				return manage(audit.From(ctx, q.Origin), m, *q.Call)
 			}
 			return set(ctx, in)
 		},
-	} {
-		s, err := srv.HandleQueue(rpc.AnySubject(service, op), h)
-		if err != nil {
-			stop()
-			return nil, err
-		}
-		stops = append(stops, s)
-	}
-	return stop, nil
+	})
 }
 
 // serve does what is asked; rules names the setting that Rules is about.

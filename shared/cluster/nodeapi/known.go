@@ -65,9 +65,6 @@ func Appear(nc *nats.Conn, self Starting) (stop func() error, err error) {
 // has seen. An empty service name selects all services. Processes of earlier versions of Hangar
 // report no control state.
 func WhoKnows(ctx context.Context, nc *nats.Conn, service string, silence time.Duration) (all []Starting, err error) {
-	if service != "" {
-		service = namePrefix + service
-	}
 	_, err = listen(ctx, nc, service, silence, func(answer []byte) bool {
 		var s micro.Stats
 		if json.Unmarshal(answer, &s) != nil || !strings.HasPrefix(s.Name, namePrefix) {

@@ -259,10 +259,13 @@ const GatewaysSubject = "$SRV.PING." + namePrefix + "gateway"
 // reply subjects, so that a gateway which may answer here cannot forge a storage node's reply.
 func GatewayReplies(inboxPrefix string) string { return rpc.AnswersPrefix(inboxPrefix) + "gateways." }
 
-// listen asks the micro services of a name, or all, for their statistics until there is
-// silence. take reports whether an answer is of those that are waited for.
-func listen(ctx context.Context, nc *nats.Conn, name string, silence time.Duration, take func(answer []byte) bool) (slowest time.Duration, err error) {
-	ask, err := micro.ControlSubject(micro.StatsVerb, name, "")
+// listen requests statistics from the processes of a service, or of all services if the name is
+// empty, until no more answers arrive. take reports whether an answer is one of the expected kind.
+func listen(ctx context.Context, nc *nats.Conn, service string, silence time.Duration, take func(answer []byte) bool) (slowest time.Duration, err error) {
+	if service != "" {
+		service = namePrefix + service
+	}
+	ask, err := micro.ControlSubject(micro.StatsVerb, service, "")
 	if err != nil {
 		return 0, err
 	}
@@ -339,9 +342,6 @@ func parse(b []byte) (n Node, ok bool) {
 // Poll passes the nodes of a service to receive as they answer, until receive returns true or
 // Window has passed. An empty service name selects all services.
 func Poll(ctx context.Context, nc *nats.Conn, service string, receive func(Node) (done bool)) error {
-	if service != "" {
-		service = namePrefix + service
-	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	_, err := listen(ctx, nc, service, Window, func(answer []byte) bool {

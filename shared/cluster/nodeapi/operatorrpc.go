@@ -46,21 +46,11 @@ func ServeBlockOperator(srv rpc.Server, service string, self object.NodeID, b Bl
 
 // serve offers all or nothing.
 func serve(srv rpc.Server, service string, self object.NodeID, offers ...offer) (stop func(), err error) {
-	var stops []func()
-	stop = func() {
-		for _, s := range stops {
-			s()
-		}
-	}
+	handlers := map[string]rpc.Handler{}
 	for _, o := range offers {
-		end, err := srv.Handle(rpc.NodeSubject(service, o.op, self), o.do)
-		if err != nil {
-			stop()
-			return nil, err
-		}
-		stops = append(stops, end)
+		handlers[rpc.NodeSubject(service, o.op, self)] = o.do
 	}
-	return stop, nil
+	return rpc.HandleEach(srv.Handle, handlers)
 }
 
 // Remote is a node as its operator reaches it from another process. Errors
@@ -76,10 +66,6 @@ var (
 	_ Operator      = Remote{}
 	_ BlockOperator = Remote{}
 )
-
-func (r Remote) ask(ctx context.Context, op string, in, out any) error {
-	return ask(ctx, r.Caller, rpc.NodeSubject(r.Service, op, r.Node), r.Node, in, out)
-}
 
 // Workers implements Operator.
 func (r Remote) Workers(ctx context.Context) (w []Worker, err error) {

@@ -96,24 +96,26 @@ func AskTransfer(ctx context.Context, c rpc.Caller, service string, n object.Nod
 	if !slices.IsSorted(t.Partitions) {
 		return p, fault.New(fault.Invalid, "the partitions of a transfer must ascend")
 	}
-	err = ask(ctx, c, rpc.NodeSubject(service, opTransfer, n), n, t, &p)
+	err = Remote{Caller: c, Service: service, Node: n}.ask(ctx, opTransfer, t, &p)
 	return p, err
 }
 
 // AskAdopt asks a node to adopt an epoch. Errors as with AskTransfer.
 func AskAdopt(ctx context.Context, c rpc.Caller, service string, n object.NodeID, epoch uint64) (a Adopted, err error) {
-	err = ask(ctx, c, rpc.NodeSubject(service, opAdopt, n), n, epoch, &a)
+	err = Remote{Caller: c, Service: service, Node: n}.ask(ctx, opAdopt, epoch, &a)
 	return a, err
 }
 
-func ask(ctx context.Context, c rpc.Caller, subject string, n object.NodeID, in, out any) error {
+// ask calls an operation of the node, with a request and a response in JSON.
+func (r Remote) ask(ctx context.Context, op string, in, out any) error {
 	head, err := json.Marshal(in)
 	if err != nil {
 		return fault.Wrap(fault.Internal, err, "encoding %T", in)
 	}
-	m, err := c.Call(ctx, rpc.Target{Subject: subject, Nodes: []object.NodeID{n}}, rpc.Message{Head: head})
+	to := rpc.Target{Subject: rpc.NodeSubject(r.Service, op, r.Node), Nodes: []object.NodeID{r.Node}}
+	m, err := r.Caller.Call(ctx, to, rpc.Message{Head: head})
 	if err != nil {
 		return err
 	}
-	return fault.Wrap(fault.Internal, json.Unmarshal(m.Head, out), "decoding %T of node %s", out, n)
+	return fault.Wrap(fault.Internal, json.Unmarshal(m.Head, out), "decoding %T of node %s", out, r.Node)
 }

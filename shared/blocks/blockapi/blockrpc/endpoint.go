@@ -2,7 +2,6 @@ package blockrpc
 
 import (
 	"context"
-	"sync"
 
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
@@ -17,9 +16,7 @@ type Endpoint struct {
 	self       object.NodeID
 	node       blockapi.Node
 	partitions *rpc.Partitions
-
-	mu    sync.Mutex
-	stops []func() // of the node's own subjects
+	stop       func() // removes the handlers that belong to no partition
 }
 
 // Serve answers requests to the node self and hints to the whole service.
@@ -33,13 +30,10 @@ func Serve(srv rpc.Server, self object.NodeID, n blockapi.Node) (*Endpoint, erro
 		rpc.NodeSubject(service, opReference, self): e.reference,
 		rpc.ServiceSubject(service, opRelease):      e.release,
 	}
-	for subject, h := range subjects {
-		stop, err := srv.Handle(subject, h)
-		if err != nil {
-			e.Close()
-			return nil, err
-		}
-		e.stops = append(e.stops, stop)
+	var err error
+	if e.stop, err = rpc.HandleEach(srv.Handle, subjects); err != nil {
+		e.partitions.Close()
+		return nil, err
 	}
 	return e, nil
 }
@@ -56,16 +50,7 @@ func (e *Endpoint) Follow(ring *layout.Ring) error {
 // Close stops answering. Requests that were received are still answered.
 func (e *Endpoint) Close() {
 	e.partitions.Close()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	stopAll(e.stops)
-	e.stops = nil
-}
-
-func stopAll(stops []func()) {
-	for _, stop := range stops {
-		stop()
-	}
+	e.stop()
 }
 
 func (e *Endpoint) put(ctx context.Context, m rpc.Message) (rpc.Message, error) {

@@ -19,17 +19,11 @@ const maxPageEntries = 1 << 16
 // ServePeer offers p to the other nodes of the service, as node self.
 func ServePeer(srv rpc.Server, self object.NodeID, p blockapi.Peer) (stop func(), err error) {
 	s := peerServer{p}
-	var stops []func()
-	stop = func() { stopAll(stops) }
-	for op, h := range map[string]rpc.Handler{opList: s.list, opDigests: s.digests, opConfirm: s.confirm} {
-		one, err := srv.Handle(rpc.NodeSubject(service, op, self), h)
-		if err != nil {
-			stop()
-			return nil, err
-		}
-		stops = append(stops, one)
-	}
-	return stop, nil
+	return rpc.HandleEach(srv.Handle, map[string]rpc.Handler{
+		rpc.NodeSubject(service, opList, self):    s.list,
+		rpc.NodeSubject(service, opDigests, self): s.digests,
+		rpc.NodeSubject(service, opConfirm, self): s.confirm,
+	})
 }
 
 type peerServer struct{ peer blockapi.Peer }

@@ -2,7 +2,6 @@ package metarpc
 
 import (
 	"context"
-	"sync"
 
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -16,9 +15,7 @@ type Server struct {
 	self       object.NodeID
 	replica    metaapi.Replica
 	partitions *rpc.Partitions
-
-	mu  sync.Mutex
-	own []func() // guarded by mu; stop what is not a partition's
+	stop       func() // removes the handlers that belong to no partition
 }
 
 // Serve starts to offer r as node self. It serves no partition yet: see Follow.
@@ -26,20 +23,17 @@ func Serve(srv rpc.Server, self object.NodeID, r metaapi.Replica) (*Server, erro
 	s := &Server{self: self, replica: r}
 	s.partitions = rpc.NewPartitions(srv, service, map[string]rpc.Handler{opRow: s.row, opRows: s.rows})
 	handlers := map[string]rpc.Handler{
-		opScan:      serve(decodeScanRequest, r.Scan, encodeScanReply),
-		opIndex:     serve(decodeIndexRequest, r.Index, encodeIndexReply),
-		opInventory: serve(decodeInventoryRequest, r.Inventory, encodeInventoryReply),
-		opCounters: serve(decodeCountersRequest, func(ctx context.Context, q countersRequest) (metaapi.PartitionCounters, error) {
+		rpc.NodeSubject(service, opScan, self):      serve(decodeScanRequest, r.Scan, encodeScanReply),
+		rpc.NodeSubject(service, opIndex, self):     serve(decodeIndexRequest, r.Index, encodeIndexReply),
+		rpc.NodeSubject(service, opInventory, self): serve(decodeInventoryRequest, r.Inventory, encodeInventoryReply),
+		rpc.NodeSubject(service, opCounters, self): serve(decodeCountersRequest, func(ctx context.Context, q countersRequest) (metaapi.PartitionCounters, error) {
 			return r.Counters(ctx, q.table, q.bucket)
 		}, encodeCounters),
 	}
-	for op, h := range handlers {
-		stop, err := srv.Handle(rpc.NodeSubject(service, op, self), h)
-		if err != nil {
-			s.Close()
-			return nil, err
-		}
-		s.own = append(s.own, stop)
+	var err error
+	if s.stop, err = rpc.HandleEach(srv.Handle, handlers); err != nil {
+		s.partitions.Close()
+		return nil, err
 	}
 	return s, nil
 }
@@ -52,12 +46,7 @@ func (s *Server) Follow(ring *layout.Ring) error { return s.partitions.Follow(ri
 // Close stops serving. Requests that have begun run on.
 func (s *Server) Close() {
 	s.partitions.Close()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, stop := range s.own {
-		stop()
-	}
-	s.own = nil
+	s.stop()
 }
 
 func (s *Server) row(ctx context.Context, m rpc.Message) (rpc.Message, error) {
@@ -79,25 +68,11 @@ func (s *Server) rows(ctx context.Context, m rpc.Message) (rpc.Message, error) {
 
 // ServePeer offers p as node self.
 func ServePeer(srv rpc.Server, self object.NodeID, p metaapi.Peer) (stop func(), err error) {
-	var stops []func()
-	stop = func() {
-		for _, s := range stops {
-			s()
-		}
-	}
-	for op, h := range map[string]rpc.Handler{
-		opDigests: serve(decodeDigestsRequest, p.Digests, encodeDigestsReply),
-		opStates:  serve(decodeStatesRequest, p.States, encodeStatesReply),
-		opForget:  serve(decodeForgetRequest, p.Forget, encodeForgetReply),
-	} {
-		s, err := srv.Handle(rpc.NodeSubject(service, op, self), h)
-		if err != nil {
-			stop()
-			return nil, err
-		}
-		stops = append(stops, s)
-	}
-	return stop, nil
+	return rpc.HandleEach(srv.Handle, map[string]rpc.Handler{
+		rpc.NodeSubject(service, opDigests, self): serve(decodeDigestsRequest, p.Digests, encodeDigestsReply),
+		rpc.NodeSubject(service, opStates, self):  serve(decodeStatesRequest, p.States, encodeStatesReply),
+		rpc.NodeSubject(service, opForget, self):  serve(decodeForgetRequest, p.Forget, encodeForgetReply),
+	})
 }
 
 // serve is the handler of one operation.
