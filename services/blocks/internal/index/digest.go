@@ -127,11 +127,7 @@ func eachDigest(r kv.Reader, s blockapi.Span, take func(blockapi.Leaf, blockapi.
 		if leaf > last {
 			break
 		}
-		v, err := it.Value()
-		if err != nil {
-			return err
-		}
-		d, err := decodeDigest(v)
+		d, err := decodeValue(it, decodeDigest)
 		if err != nil {
 			return err
 		}

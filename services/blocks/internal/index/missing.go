@@ -135,11 +135,7 @@ func selectAfter(r kv.Reader, after object.Hash, match func(Block) bool) (batch 
 		if len(it.Key()) != 1+hashBytes {
 			return nil, fault.New(fault.Corrupt, "index: block key of %d bytes", len(it.Key()))
 		}
-		v, err := it.Value()
-		if err != nil {
-			return nil, err
-		}
-		b, err := decodeBlock(v)
+		b, err := decodeValue(it, decodeBlock)
 		if err != nil {
 			return nil, err
 		}

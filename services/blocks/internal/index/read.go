@@ -84,11 +84,7 @@ func Segments(r kv.Reader) (map[segment.ID]Usage, error) {
 		if len(k) != 9 {
 			return nil, fault.New(fault.Corrupt, "index: segment key of %d bytes", len(k))
 		}
-		v, err := it.Value()
-		if err != nil {
-			return nil, err
-		}
-		u, err := decodeUsage(v)
+		u, err := decodeValue(it, decodeUsage)
 		if err != nil {
 			return nil, err
 		}
@@ -179,4 +175,13 @@ func Mark(r kv.Getter, name string) (value []byte, found bool, err error) {
 		return nil, false, err
 	}
 	return append([]byte(nil), v[1:]...), true, nil
+}
+
+// decodeValue decodes the value at the iterator's position.
+func decodeValue[T any](it kv.Iterator, decode func([]byte) (T, error)) (none T, _ error) {
+	v, err := it.Value()
+	if err != nil {
+		return none, err
+	}
+	return decode(v)
 }

@@ -112,11 +112,7 @@ func CountAgain(r kv.Reader, leaf blockapi.Leaf, others bool) (c Recount, err er
 	it := r.Iterate(key(keyBlock, top))
 	defer it.Close()
 	for it.Next() {
-		v, err := it.Value()
-		if err != nil {
-			return c, err
-		}
-		b, err := decodeBlock(v)
+		b, err := decodeValue(it, decodeBlock)
 		if err != nil {
 			return c, err
 		}
@@ -264,11 +260,7 @@ func CountLive(r kv.Reader, rest func() error) (c LiveCount, err error) {
 	it := r.Iterate([]byte{keyBlock})
 	defer it.Close()
 	for n := 1; it.Next(); n++ {
-		v, err := it.Value()
-		if err != nil {
-			return c, err
-		}
-		b, err := decodeBlock(v)
+		b, err := decodeValue(it, decodeBlock)
 		if err != nil {
 			return c, err
 		}

@@ -14,11 +14,7 @@ func LastTouched(r kv.Reader) (last time.Duration, err error) {
 	it := r.Iterate([]byte{keyOwner})
 	defer it.Close()
 	for it.Next() {
-		v, err := it.Value()
-		if err != nil {
-			return 0, err
-		}
-		o, err := decodeOwner(OwnerID(it.Key()[1:]), v)
+		o, err := decodeValue(it, func(v []byte) (Owner, error) { return decodeOwner(OwnerID(it.Key()[1:]), v) })
 		if err != nil {
 			return 0, err
 		}

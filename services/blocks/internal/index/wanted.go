@@ -192,11 +192,7 @@ func WantedAfter(r kv.Reader, after object.Hash, failed bool, limit int) ([]Want
 		if len(k) != 1+hashBytes {
 			return nil, fault.New(fault.Corrupt, "index: key of a wanted block of %d bytes", len(k))
 		}
-		v, err := it.Value()
-		if err != nil {
-			return nil, err
-		}
-		w, err := decodeWanted(object.Hash(k[1:]), v)
+		w, err := decodeValue(it, func(v []byte) (Wanted, error) { return decodeWanted(object.Hash(k[1:]), v) })
 		if err != nil {
 			return nil, err
 		}
@@ -212,11 +208,7 @@ func CountWanted(r kv.Reader) (all, failed int64, err error) {
 	it := r.Iterate([]byte{keyWanted})
 	defer it.Close()
 	for it.Next() {
-		v, err := it.Value()
-		if err != nil {
-			return 0, 0, err
-		}
-		w, err := decodeWanted(object.Hash{}, v)
+		w, err := decodeValue(it, func(v []byte) (Wanted, error) { return decodeWanted(object.Hash{}, v) })
 		if err != nil {
 			return 0, 0, err
 		}
