@@ -61,6 +61,15 @@ func (g *gate) leave() {
 	}
 }
 
+// gated runs a request and counts it as in progress, unless the node is stopping.
+func gated[T any](g *gate, request func() (T, error)) (none T, _ error) {
+	if err := g.enter(); err != nil {
+		return none, err
+	}
+	defer g.leave()
+	return request()
+}
+
 // drain lets nobody in and waits for those inside.
 func (g *gate) drain(ctx context.Context) error {
 	g.mu.Lock()
@@ -107,11 +116,7 @@ func (g *gate) Stage(ctx context.Context, epoch uint64, owner blockapi.Owner, b 
 }
 
 func (g *gate) Commit(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
-	if err := g.enter(); err != nil {
-		return nil, err
-	}
-	defer g.leave()
-	return g.node.Commit(ctx, epoch, owner, hashes)
+	return gated(g, func() ([]object.Hash, error) { return g.node.Commit(ctx, epoch, owner, hashes) })
 }
 
 func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
@@ -126,21 +131,13 @@ func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
 }
 
 func (g *gate) Open(ctx context.Context, h object.Hash) (blockapi.Stored, error) {
-	if err := g.enter(); err != nil {
-		return blockapi.Stored{}, err
-	}
-	defer g.leave()
-	return g.node.Open(ctx, h)
+	return gated(g, func() (blockapi.Stored, error) { return g.node.Open(ctx, h) })
 }
 
 func (g *gate) Epoch() uint64 { return g.node.Epoch() }
 
 func (g *gate) Reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
-	if err := g.enter(); err != nil {
-		return nil, err
-	}
-	defer g.leave()
-	return g.node.Reference(ctx, epoch, owner, hashes)
+	return gated(g, func() ([]object.Hash, error) { return g.node.Reference(ctx, epoch, owner, hashes) })
 }
 
 func (g *gate) Fetch(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash, from object.NodeID) error {
@@ -176,49 +173,25 @@ func (g *gate) Missed(ctx context.Context) {
 }
 
 func (g *gate) List(ctx context.Context, l blockapi.Listing) (blockapi.Page, error) {
-	if err := g.enter(); err != nil {
-		return blockapi.Page{}, err
-	}
-	defer g.leave()
-	return g.node.List(ctx, l)
+	return gated(g, func() (blockapi.Page, error) { return g.node.List(ctx, l) })
 }
 
 func (g *gate) Digests(ctx context.Context, p layout.Partition, s blockapi.Span, known blockapi.Digest) (blockapi.Digests, error) {
-	if err := g.enter(); err != nil {
-		return blockapi.Digests{}, err
-	}
-	defer g.leave()
-	return g.node.Digests(ctx, p, s, known)
+	return gated(g, func() (blockapi.Digests, error) { return g.node.Digests(ctx, p, s, known) })
 }
 
 func (g *gate) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest, error) {
-	if err := g.enter(); err != nil {
-		return blockapi.Digest{}, err
-	}
-	defer g.leave()
-	return g.node.Sum(ctx, of)
+	return gated(g, func() (blockapi.Digest, error) { return g.node.Sum(ctx, of) })
 }
 
 func (g *gate) Confirm(ctx context.Context, epoch uint64, from object.NodeID, entries []blockapi.Entry) ([]int, error) {
-	if err := g.enter(); err != nil {
-		return nil, err
-	}
-	defer g.leave()
-	return g.node.Confirm(ctx, epoch, from, entries)
+	return gated(g, func() ([]int, error) { return g.node.Confirm(ctx, epoch, from, entries) })
 }
 
 func (g *gate) Transfer(ctx context.Context, t nodeapi.Transfer) (nodeapi.Progress, error) {
-	if err := g.enter(); err != nil {
-		return nodeapi.Progress{}, err
-	}
-	defer g.leave()
-	return g.move.Transfer(ctx, t)
+	return gated(g, func() (nodeapi.Progress, error) { return g.move.Transfer(ctx, t) })
 }
 
 func (g *gate) Adopt(ctx context.Context, epoch uint64) (nodeapi.Adopted, error) {
-	if err := g.enter(); err != nil {
-		return nodeapi.Adopted{}, err
-	}
-	defer g.leave()
-	return g.move.Adopt(ctx, epoch)
+	return gated(g, func() (nodeapi.Adopted, error) { return g.move.Adopt(ctx, epoch) })
 }
