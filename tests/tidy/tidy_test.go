@@ -129,7 +129,7 @@ var layers = map[string][]string{
 	"shared/rows/replication":  {"object", "fault", "register", "metaapi", "record", "versions", "outbox"},
 	"shared/rows/events":       {"object", "fault", "register", "metaapi", "record", "versions", "setting", "outbox"},
 	"shared/rows/audit":        {"object", "fault", "metaapi", "outbox", "patience"},
-	"shared/rows/usage":        {"object", "fault", "metaapi"},
+	"shared/rows/usage":        {"object", "fault", "metaapi", "patience"},
 	"shared/cluster/nodeapi":   {"object", "fault", "feature", "layout", "rpc"},
 	"shared/cluster/catalog":   {"object", "fault", "feature", "layout", "register", "policy", "setting", "nodeapi", "allowance", "sealkey"},
 	"shared/cluster/control":   {"catalog", "object", "fault", "feature", "layout", "register", "rpc", "nodeapi", "policy", "setting", "allowance", "atomicfile", "patience", "sealkey"},

@@ -11,6 +11,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -85,13 +86,6 @@ func NewMeter(rows metaapi.Rows, ready func() error, log *slog.Logger) *Meter {
 	}
 }
 
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Count adds the usage of a request. It never blocks on I/O.
 func (m *Meter) Count(now time.Time, l Line) {
 	const hour = int64(time.Hour / time.Second)
@@ -106,12 +100,12 @@ func (m *Meter) Count(now time.Time, l Line) {
 	if line == nil {
 		line = &Line{Key: at.key, Bucket: at.bucket, Name: l.Name}
 		m.pending[at] = line
-		wake(m.counted)
+		patience.Wake(m.counted)
 	}
 	line.add(&l)
 	if m.sum.add(&l); !m.signaled && (m.sum.Writes > 0 || m.sum.Requests >= manyRequests || m.sum.BytesIn+m.sum.BytesOut >= manyBytes) {
 		m.signaled = true
-		wake(m.worthWriting)
+		patience.Wake(m.worthWriting)
 	}
 }
 
@@ -181,8 +175,8 @@ func (m *Meter) Run(ctx context.Context, now func() time.Time) error {
 		attempt, cancel := context.WithTimeout(ctx, flushDelay)
 		if err := m.Flush(attempt, now()); err != nil {
 			m.log.DebugContext(ctx, "usage is not stored yet", "error", err)
-			wake(m.counted)
-			wake(m.worthWriting)
+			patience.Wake(m.counted)
+			patience.Wake(m.worthWriting)
 		}
 		cancel()
 	}

@@ -156,13 +156,7 @@ func (w *Worker) Rest(ctx context.Context, took time.Duration) error {
 			return ctx.Err()
 		}
 		w.rested(rest, 1)
-		timer := time.NewTimer(left)
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		case <-timer.C:
-		}
-		timer.Stop()
+		patience.Doze(ctx, left, changed)
 		w.rested(rest, -1)
 	}
 }

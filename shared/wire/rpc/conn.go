@@ -17,6 +17,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Options say how to connect and how much work to accept.
@@ -227,10 +228,8 @@ func dial(ctx context.Context, url string, opts []nats.Option) (*nats.Conn, erro
 		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired) {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if patience.Sleep(ctx, 200*time.Millisecond) != nil {
 			return nil, err
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -64,17 +64,7 @@ func (c *Conn) fanOut(ctx context.Context, t Target, all []*pipeline, f stream.F
 			answers <- a
 		})
 	}
-	for range all {
-		select {
-		case a := <-answers:
-			if each(a) {
-				return nil
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return awaitAnswers(ctx, answers, len(all), each)
 }
 
 // retryOverNATS repeats a request over NATS after the direct connection to one node has failed. The

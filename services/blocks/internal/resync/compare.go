@@ -63,12 +63,7 @@ func (c *Comparer) Start(g *lifecycle.Group, ready <-chan struct{}) {
 }
 
 // Now makes the next round begin at once.
-func (c *Comparer) Now() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *Comparer) Now() { patience.Wake(c.wake) }
 
 // run compares everything at the start, after each change of the layout, when
 // writers say that they went on without this node, and every Interval, until ctx

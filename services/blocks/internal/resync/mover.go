@@ -155,12 +155,7 @@ func (m *Mover) doubts(p layout.Partition) bool {
 }
 
 // Now has it look at once for what is to be filled or given up.
-func (m *Mover) Now() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *Mover) Now() { patience.Wake(m.wake) }
 
 // reset begins the figures of a newer epoch. The caller holds mu.
 func (m *Mover) reset(epoch uint64) {
