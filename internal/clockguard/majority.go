@@ -1,6 +1,7 @@
 package clockguard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -117,10 +118,7 @@ func (g *Guard) Confirm(ctx context.Context) (now time.Time, err error) {
 	if now = g.Confirmed(); !now.IsZero() {
 		return now, nil
 	}
-	if err == nil {
-		err = errChanged
-	}
-	return now, err
+	return now, cmp.Or(err, errChanged)
 }
 
 // disagrees reports whether the wall clock lacks the confirmation of a majority.

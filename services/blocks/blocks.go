@@ -247,10 +247,7 @@ func (s *Service) open(g *lifecycle.Group, m *metrics, set *work.Set) (idx repai
 
 // ring is the ring of blocks in force, nil when there is none.
 func (s *Service) ring() *layout.Ring {
-	if l := s.deps.Control.View().Layout; l != nil {
-		return &l.Blocks
-	}
-	return nil
+	return process.Rings{Mirror: s.deps.Control}.Blocks()
 }
 
 // follow serves the partitions that the layout gives this node.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/services/blocks/internal/store"
@@ -103,12 +104,7 @@ func (m repairableIndex) damaged() bool { return len(m.Damage()) > 0 }
 // rolledBack reports whether the index was rolled back to an earlier state as a whole, rather than
 // being current but incomplete.
 func (m repairableIndex) rolledBack() bool {
-	for _, d := range m.Damage() {
-		if d.Whole() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.Damage(), func(d badgerkv.Damage) bool { return d.Whole() })
 }
 
 // dropStaleKeys deletes the surviving index entries in damaged key ranges, because such entries may

@@ -1,6 +1,7 @@
 package acmecert
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -169,9 +170,7 @@ func (m *Manager) Warnings() (warnings []string) {
 			}
 			state = fmt.Sprintf("the certificate for %s is valid only until %s and has not been renewed", d.name, cert.Leaf.NotAfter.UTC().Format(time.DateOnly))
 		}
-		if problem == "" {
-			problem = "a gateway with this name in HANGAR_TLS_DOMAIN orders it"
-		}
+		problem = cmp.Or(problem, "a gateway with this name in HANGAR_TLS_DOMAIN orders it")
 		warnings = append(warnings, state+": "+problem)
 	}
 	return warnings

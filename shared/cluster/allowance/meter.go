@@ -1,6 +1,7 @@
 package allowance
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -51,9 +52,7 @@ func New(o Options) *Meter {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Meter{o: o, accounts: make(map[string]*account), sharing: newSharing()}
 }
 

@@ -1,6 +1,7 @@
 package freespace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -111,10 +112,7 @@ func ownerQuotaSpace(dir string, kind, id int) (quotaSpace, error) {
 	if failed != 0 {
 		return unlimited, failed // quotas are off, or the kernel lacks quotactl_fd
 	}
-	limit := q.hardKiB
-	if limit == 0 {
-		limit = q.softKiB
-	}
+	limit := cmp.Or(q.hardKiB, q.softKiB)
 	if limit == 0 {
 		return unlimited, nil
 	}

@@ -6,6 +6,7 @@ package audit
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -199,12 +200,8 @@ func (f *Filter) selects(e *Entry) bool {
 	if f.Prefix == "" && !singly {
 		return true
 	}
-	wanted := e.Objects[:0]
-	for _, o := range e.Objects {
-		if strings.HasPrefix(o.Key, f.Prefix) && (!singly || o.Error != "") {
-			wanted = append(wanted, o)
-		}
-	}
-	e.Objects = wanted
-	return len(wanted) > 0
+	e.Objects = slices.DeleteFunc(e.Objects, func(o Object) bool {
+		return !strings.HasPrefix(o.Key, f.Prefix) || singly && o.Error == ""
+	})
+	return len(e.Objects) > 0
 }

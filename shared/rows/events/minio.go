@@ -2,6 +2,7 @@ package events
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
 
 	"hangar.example/hangar.git/shared/domain/setting"
@@ -80,7 +81,5 @@ func (p *Place) toMinIO(r *Record, key string, c *Change) {
 	if o.ContentType = cmp.Or(c.ContentType, details.Headers["content-type"]); o.ContentType != "" {
 		o.Metadata["content-type"] = o.ContentType
 	}
-	for name, value := range details.Headers {
-		o.Metadata[name] = value
-	}
+	maps.Copy(o.Metadata, details.Headers)
 }

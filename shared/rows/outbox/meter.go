@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -114,10 +115,7 @@ const allReaders = ""
 func (m *Meter) check(ctx context.Context, k meterKey) (full bool, err error) {
 	ctx, cancel := context.WithTimeout(metaapi.WithAdmission(ctx, nil), checkTimeout)
 	defer cancel()
-	most := m.Most
-	if most == 0 {
-		most = Most
-	}
+	most := cmp.Or(m.Most, Most)
 	if k.reader == allReaders {
 		waiting, err := m.Rows.Counters(ctx, metaapi.CommonOutbox, k.bucket)
 		return waiting.Count >= most, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -97,10 +98,6 @@ func (s loggedWarnings) due(warnings []string, now time.Time) (say []string) {
 			say = append(say, w)
 		}
 	}
-	for w, at := range s {
-		if now.Sub(at) >= repeatInterval {
-			delete(s, w)
-		}
-	}
+	maps.DeleteFunc(s, func(_ string, at time.Time) bool { return now.Sub(at) >= repeatInterval })
 	return say
 }

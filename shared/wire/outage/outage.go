@@ -79,14 +79,7 @@ func (o *Outage) names() string {
 
 // Silent reports whether a zone is unreachable. On a nil Outage, Silent returns false.
 func (o *Outage) Silent(zone string) bool {
-	if o != nil {
-		for _, z := range o.Zones {
-			if z.Name == zone {
-				return true
-			}
-		}
-	}
-	return false
+	return o != nil && slices.ContainsFunc(o.Zones, func(z Zone) bool { return z.Name == zone })
 }
 
 // Since returns the time at which the last of the zones became unreachable.

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net"
@@ -52,11 +53,7 @@ func newHome(urls string) *home {
 }
 
 func hostPort(u *url.URL) string {
-	port := u.Port()
-	if port == "" {
-		port = "4222"
-	}
-	return net.JoinHostPort(u.Hostname(), port)
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "4222"))
 }
 
 // options make a connection try its servers in order.

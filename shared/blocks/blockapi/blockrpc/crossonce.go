@@ -50,9 +50,7 @@ const (
 func (r *record) updateRate(t transfer, took time.Duration) {
 	r.taken += t.bytes
 	rate := float64(r.taken-t.takenBefore) / max(took, time.Microsecond).Seconds()
-	if r.rate == 0 {
-		r.rate = rate
-	}
+	r.rate = cmp.Or(r.rate, rate)
 	r.rate += (rate - r.rate) / 4
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
@@ -98,14 +99,10 @@ func (l damages) between(from, to []byte) *Damage {
 // with returns a copy of the list with the given ranges added, skipping duplicates.
 func (l damages) with(more ...Damage) damages {
 	all := append(damages(nil), l...)
-next:
-	for i := range more {
-		for k := range all {
-			if all[k].same(&more[i]) {
-				continue next
-			}
+	for _, d := range more {
+		if !slices.ContainsFunc(all, func(known Damage) bool { return known.same(&d) }) {
+			all = append(all, d)
 		}
-		all = append(all, more[i])
 	}
 	return all
 }
@@ -245,12 +242,7 @@ func (s *Store) Mended(d Damage) error {
 func (s *Store) Accept(d Damage) error {
 	s.damaging.Lock()
 	defer s.damaging.Unlock()
-	var rest damages
-	for _, other := range s.Damage() {
-		if !other.same(&d) {
-			rest = append(rest, other)
-		}
-	}
+	rest := slices.DeleteFunc(slices.Clone(s.Damage()), func(other Damage) bool { return other.same(&d) })
 	return s.setDamage(rest)
 }
 

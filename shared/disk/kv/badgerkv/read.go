@@ -1,6 +1,7 @@
 package badgerkv
 
 import (
+	"cmp"
 	"errors"
 	"runtime/debug"
 	"time"
@@ -40,10 +41,7 @@ func (s *Store) view(read func(kv.Reader) error, rest bool) error {
 	if r.failed == nil && s.containments.Load() != before {
 		r.failed = s.unreadableTable()
 	}
-	if r.failed != nil {
-		return r.failed
-	}
-	return err
+	return cmp.Or(r.failed, err)
 }
 
 // unreadableTable requests a corruption scan, and returns the error for a read that may have missed keys.
@@ -83,9 +81,7 @@ type reader struct {
 
 // fail records the first read error, and returns err.
 func (r *reader) fail(err error) error {
-	if r.failed == nil {
-		r.failed = err
-	}
+	r.failed = cmp.Or(r.failed, err)
 	return err
 }
 

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,10 +44,7 @@ func (s *Store) rescue(intactAt time.Time) time.Time {
 		s.opt.Log.Warn("cannot check for removed files", "dir", s.dir, "error", err)
 	}
 	if len(removed) > 0 {
-		names := make([]string, 0, len(removed))
-		for name := range removed {
-			names = append(names, name)
-		}
+		names := slices.Collect(maps.Keys(removed))
 		s.opt.Log.Error("files were removed while they were in use: restoring their content", "dir", s.dir, "files", strings.Join(names, " "))
 		s.reopen(func() error { return restoreFiles(s.dir, removed) })
 		return intactAt
