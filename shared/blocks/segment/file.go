@@ -75,6 +75,10 @@ type file struct {
 	durable  int64
 	flushing chan struct{}
 	failed   error
+	// shared reports that a second caller waited for the last fsync, and lastSync is that fsync's
+	// duration. Guarded by mu.
+	shared   bool
+	lastSync time.Duration
 }
 
 // oneWrite is the size up to which records are put together in memory, headers
@@ -153,6 +157,7 @@ func (s *file) sync(end int64) error {
 			return fault.Wrap(fault.StorageFull, s.failed, "sync %s", s.path)
 		}
 		if running := s.flushing; running != nil {
+			s.shared = true
 			s.mu.Unlock()
 			<-running
 			s.mu.Lock()
@@ -163,11 +168,17 @@ func (s *file) sync(end int64) error {
 	return nil
 }
 
-// flush runs one fsync. The caller holds mu, which is let go meanwhile.
+// flush runs one fsync. The caller holds mu, which is released meanwhile. With concurrent writers on a
+// slow disk, flush first waits briefly for more records, which would otherwise need a sync of their own.
 func (s *file) flush() {
 	done := make(chan struct{})
-	s.flushing = done
+	var delay time.Duration
+	if s.shared && s.lastSync >= seekTime {
+		delay = min(s.lastSync/4, 2*seekTime)
+	}
+	s.flushing, s.shared = done, false
 	s.mu.Unlock()
+	time.Sleep(delay)
 	upTo, start := s.written.Load(), time.Now()
 	s.vitals.begin(start)
 	err := s.f.Sync()
@@ -180,7 +191,7 @@ func (s *file) flush() {
 	} else {
 		s.durable = upTo
 	}
-	s.flushing = nil
+	s.flushing, s.lastSync = nil, took
 	close(done)
 }
 

@@ -20,6 +20,8 @@ const (
 	DefaultQueue = 1024
 	// maxLinger is the longest wait for more updates.
 	maxLinger = time.Millisecond
+	// A commit that takes slowCommit or more has probably waited for a hard disk.
+	slowCommit = 4 * time.Millisecond
 )
 
 // Committer is the one writer of a Store. Synced commits are slow and serial,
@@ -214,17 +216,25 @@ func (c *Committer) Run(ctx context.Context) error {
 			c.linger()
 			began := time.Now()
 			n := c.commit(u)
-			c.expected, c.patience = n+len(c.queue), min(time.Since(began)/2, maxLinger)
+			c.expect(n+len(c.queue), time.Since(began))
 		}
 	}
 }
 
-// linger waits a moment until half of those who are known to write have an update
-// in the queue, so that the other half may make their next while this is synced.
-// Without any wait commits are smaller and many more, which costs a fifth of the
-// rate; ADR 10 has what was measured.
+// expect sets the size of the next group, given the number of active writers and the duration of the
+// last commit. On a fast disk, half of the writers prepare their updates while the others are synced
+// (ADR 10). On a hard disk, a second sync costs more than waiting for all of them.
+func (c *Committer) expect(writers int, took time.Duration) {
+	if took < slowCommit {
+		c.expected, c.patience = (writers+1)/2, min(took/2, maxLinger)
+	} else {
+		c.expected, c.patience = writers, min(took/4, slowCommit)
+	}
+}
+
+// linger waits briefly for the expected number of updates.
 func (c *Committer) linger() {
-	wanted := (c.expected+1)/2 - 1 // one has been taken from the queue
+	wanted := c.expected - 1 // one has been taken from the queue
 	if len(c.queue) >= wanted {
 		return
 	}
