@@ -22,7 +22,7 @@ const (
 	// parallelBuckets. parallelBlocks limits the blocks in memory.
 	parallelFiles   = 4
 	parallelBuckets = 2
-	parallelBlocks  = 8
+	parallelBlocks  = 16
 	// maxReadAttempts limits how often an object that keeps changing is read again.
 	maxReadAttempts = 10
 )
@@ -111,23 +111,46 @@ func (t *backupRun) file(ctx context.Context, heads []adminapi.Row) (string, err
 	if err != nil {
 		return "", err
 	}
-	kept := make([]adminapi.Row, 0, len(rows))
+	kept, err := t.copyRows(ctx, rows)
+	if err != nil || len(kept) == 0 {
+		return "", err
+	}
+	name := nameOfRows(kept)
+	return name, cmp.Or(t.writeIfMissing(ctx, rowsFile(name), func() ([]byte, error) { return packLines(kept...) }), t.recordSaved(kept))
+}
+
+// copyRows copies the content of rows, and returns the rows to save, in order. Small objects are copied
+// concurrently, so that their files share the syncs of the destination. Large ones take turns, so that
+// the source reads sequentially.
+func (t *backupRun) copyRows(ctx context.Context, rows []*adminapi.Row) (kept []adminapi.Row, err error) {
+	g, work := errgroup.WithContext(ctx)
+	blocks := semaphore.NewWeighted(parallelBlocks)
+	for i, r := range rows {
+		if r == nil {
+			continue
+		}
+		weight := min(1+r.Bytes>>20, parallelBlocks)
+		if blocks.Acquire(work, weight) != nil {
+			break // a row has failed, or ctx is done
+		}
+		g.Go(func() error {
+			defer blocks.Release(weight)
+			copied, err := t.row(work, r)
+			if err == nil {
+				rows[i], err = t.downgradeRow(copied)
+			}
+			return err
+		})
+	}
+	if err := cmp.Or(g.Wait(), ctx.Err()); err != nil {
+		return nil, err
+	}
 	for _, r := range rows {
-		if r, err = t.row(ctx, r); err == nil {
-			r, err = t.downgradeRow(r)
-		}
-		if err != nil {
-			return "", err
-		}
 		if r != nil {
 			kept = append(kept, *r)
 		}
 	}
-	if len(kept) == 0 {
-		return "", nil
-	}
-	name := nameOfRows(kept)
-	return name, cmp.Or(t.writeIfMissing(ctx, rowsFile(name), func() ([]byte, error) { return packLines(kept...) }), t.recordSaved(kept))
+	return kept, nil
 }
 
 func (t *backupRun) recordSaved(rows []adminapi.Row) error {
