@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/base64"
 	"net/netip"
 	"slices"
@@ -86,8 +87,8 @@ var operators = func() map[string]baseOperator {
 	add("IpAddress", "NotIpAddress", operatorFamily{readNet, inNet})
 	compared := func(ordered func(c int) bool) (number, date operatorFamily) {
 		return operatorFamily{readNumber, func(o *operand, value *matchText, _ *Request) bool {
-				n, err := strconv.ParseFloat(value.text, 64)
-				return err == nil && ordered(compareFloats(n, o.number))
+				n, err := readNumber(value.text, false)
+				return err == nil && ordered(cmp.Compare(n.number, o.number))
 			}}, operatorFamily{readDate, func(o *operand, value *matchText, _ *Request) bool {
 				at, err := parseDate(value.text)
 				return err == nil && ordered(at.Compare(o.moment))
@@ -105,16 +106,6 @@ var operators = func() map[string]baseOperator {
 	all["DateNotEquals"] = baseOperator{all["DateEquals"].operatorFamily, true}
 	return all
 }()
-
-func compareFloats(a, b float64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
 
 func readText(read func(string) pattern) func(string, bool) (operand, error) {
 	return func(text string, variables bool) (operand, error) {

@@ -97,6 +97,7 @@ func TestConditions(t *testing.T) {
 		{`"Null":{"s3:x-amz-server-side-encryption":true}`, "s3:x-amz-server-side-encryption=AES256", false},
 		{`"Null":{"s3:x-amz-server-side-encryption":"false"}`, "s3:x-amz-server-side-encryption=AES256", true},
 		{`"NumericLessThanEquals":{"s3:max-keys":10}`, "s3:max-keys=10", true},
+		{`"NumericLessThanEquals":{"s3:max-keys":10}`, "s3:max-keys=NaN", false},
 		{`"NumericGreaterThan":{"s3:signatureAge":"600000"}`, "s3:signatureage=600000", false},
 		{`"NumericNotEquals":{"s3:max-keys":"10"}`, "s3:max-keys=11", true},
 		{`"DateLessThan":{"aws:CurrentTime":"2026-06-01"}`, "aws:currenttime=2026-05-31T23:59:59Z", true},
