@@ -180,10 +180,7 @@ func (s *Store) commit(b *kv.Batch) error {
 	began := b.Clock()
 	err := txn.Commit()
 	if err == nil {
-		err = s.isolator.persist()
-	}
-	if err == nil && !msyncIsDurable && !s.opt.NoSync {
-		err = s.syncFiles()
+		err = s.persistCommit()
 	}
 	b.Note("badger.commit", began)
 	if err != nil {

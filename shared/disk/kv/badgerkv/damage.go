@@ -198,7 +198,7 @@ func (s *Store) forget(d *Damage, keys [][]byte) error {
 	defer s.using.RUnlock()
 	s.committing.Lock()
 	defer s.committing.Unlock()
-	return s.db.Load().Update(func(txn *badger.Txn) error {
+	err := s.db.Load().Update(func(txn *badger.Txn) error {
 		for _, key := range keys {
 			item, err := txn.Get(key)
 			if err == nil && d.mayHaveLost(key, item.Version()) {
@@ -210,6 +210,10 @@ func (s *Store) forget(d *Damage, keys [][]byte) error {
 		}
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+	return s.persistCommit()
 }
 
 // Distrust records that the store may have lost any key. The method is for callers with outside

@@ -121,3 +121,12 @@ func drain(bo badger.Options) error {
 	}
 	return db.Close()
 }
+
+// persistCommit completes a commit that Badger alone does not make durable. The caller holds
+// committing.
+func (s *Store) persistCommit() error {
+	if err := s.isolator.persist(); err != nil || msyncIsDurable || s.opt.NoSync {
+		return err
+	}
+	return s.syncFiles()
+}
