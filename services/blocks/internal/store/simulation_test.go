@@ -32,11 +32,11 @@ import (
 // Every acknowledged block must read back. The only exception is a block that the test has corrupted
 // or taken away since its last upload: that one must be listed as missing, with its owners.
 func TestSimulation(t *testing.T) {
-	seeds := uint64(1000)
-	if testing.Short() {
-		seeds = 24
-	}
-	for seed := range seeds {
+	const recoveredThenCorrupted = 594
+	for seed := range uint64(1000) {
+		if testing.Short() && seed >= 24 && seed != recoveredThenCorrupted {
+			continue
+		}
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			s := newSimulation(t, seed)
 			for range 80 {
@@ -403,6 +403,7 @@ func (s *simulation) corrupt() {
 	if path, at := s.locate(h); path != "" {
 		s.disk.flipBit(path, at.Offset+s.rnd.Int64N(at.StoredBytes))
 		s.corrupted[h] = true
+		delete(s.absent, h) // the store may have recovered an absent block from an older copy
 	}
 }
 
