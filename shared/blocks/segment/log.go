@@ -105,8 +105,8 @@ type Log struct {
 	bytes     atomic.Int64
 	diskBytes int64
 
-	// fastReads counts the consecutive reads of large records that did not wait for a seek.
-	fastReads atomic.Int64
+	// reading counts the running reads of large records. The next prefetchesLeft ones are prefetched.
+	reading, prefetchesLeft atomic.Int64
 
 	// intactAt is the time of the directory when all files were in it. It is Rescue's.
 	intactAt time.Time
@@ -137,6 +137,7 @@ func Open(dir string, opts Options, durable map[ID]int64) (*Log, error) {
 		dir: dir, opts: opts.withDefaults(), space: freespace.New(dir, opts.FreeBytes),
 		next: opts.First + 1, files: make(map[ID]*file),
 	}
+	l.prefetchesLeft.Store(firstReads)
 	if opts.ReadOnly {
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 			return l, nil

@@ -25,8 +25,11 @@ const (
 	trackedReaders = 8
 	// gapBytes is the gap that a hard disk reads in about the time of a seek.
 	gapBytes = 5 << 19
-	// Prefetching costs CPU time, so it pauses after fastStreak reads that each took less than seekTime.
-	fastStreak, seekTime = 32, 4 * time.Millisecond
+	// Linux caches prefetched data in small pages, which makes every later read of it a fifth more
+	// expensive. So the log prefetches only for its first firstReads reads, and for fastStreak reads
+	// after one that has waited for a seek.
+	firstReads, fastStreak = 4, 32
+	seekTime               = 4 * time.Millisecond
 )
 
 // cachedFile is a File with control over the page cache. All methods are only advice.
@@ -63,27 +66,31 @@ func (l *Log) readAhead(s *file, at Location, buf []byte) error {
 	if at.StoredBytes <= prefetchFrom {
 		return s.read(at, buf)
 	}
-	began := time.Now()
-	if l.fastReads.Add(1) <= fastStreak {
-		s.prefetch(at)
+	// Behind a long queue, a fast disk is slow too. The queue is ignored during read-ahead,
+	// which keeps the waits of a hard disk short.
+	began, slow := time.Now(), time.Duration(l.reading.Add(1)+1)*seekTime
+	defer l.reading.Add(-1)
+	if l.prefetchesLeft.Add(-1) >= 0 && s.prefetch(at) {
+		slow = seekTime
 	}
 	err := s.read(at, buf)
-	if time.Since(began) >= seekTime {
-		l.fastReads.Store(0)
+	if time.Since(began) >= slow {
+		l.prefetchesLeft.Store(fastStreak)
 	}
 	return err
 }
 
-// prefetch announces the read of a record.
-func (s *file) prefetch(at Location) {
+// prefetch announces the read of a record, and reports whether it has read ahead of the record.
+func (s *file) prefetch(at Location) bool {
 	f, ok := s.f.(cachedFile)
 	if !ok || at.StoredBytes <= prefetchFrom {
-		return
+		return false
 	}
 	from, to := s.readers.plan(at.Offset-recordHeader, at.End())
 	if to = min(to, s.written.Load()); from < to {
 		f.Prefetch(from, to-from)
 	}
+	return to > at.End()
 }
 
 // readAhead tracks the sequential readers of a file. It does no I/O, and is safe for concurrent use.

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,4 +97,45 @@ func testDiskReadsPerObject(t *testing.T) {
 			t.Errorf("%s: %d requests for %d MiB, want at most %d for %d MiB", c.name, f.requests, mib, c.requests, c.mib)
 		}
 	}
+}
+
+// fastFile serves one read per millisecond, and counts the requests to prefetch.
+type fastFile struct {
+	coldFile
+	busy       chan struct{}
+	prefetches atomic.Int64
+}
+
+func (f *fastFile) Prefetch(_, _ int64) { f.prefetches.Add(1) }
+
+func (f *fastFile) ReadAt(b []byte, offset int64) (int, error) {
+	f.busy <- struct{}{}
+	defer func() { <-f.busy }()
+	time.Sleep(time.Millisecond)
+	return f.File.ReadAt(b, offset)
+}
+
+func TestBusyFastDiskIsNotPrefetched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fastFile{busy: make(chan struct{}, 1)}
+		l := open(t, t.TempDir(), Options{NoSync: true, OpenFile: func(path string, _ bool) (_ File, err error) {
+			f.File, err = os.Create(path)
+			return f, err
+		}}, nil)
+		block := blocktest.BlockOf(blocktest.Random(2 * prefetchFrom))
+		at := add(t, l, block)
+		var readers sync.WaitGroup
+		for range 16 {
+			time.Sleep(time.Microsecond) // fixes the order of the queue
+			readers.Go(func() {
+				for range 4 {
+					check(t, l, at, block.Data)
+				}
+			})
+		}
+		readers.Wait()
+		if n := f.prefetches.Load(); n != firstReads {
+			t.Errorf("%d of 64 reads were prefetched, want %d", n, firstReads)
+		}
+	})
 }
