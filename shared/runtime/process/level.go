@@ -7,7 +7,6 @@ import (
 
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // levelCheckInterval is the longest interval between checks of the cluster's feature level.
@@ -30,7 +29,10 @@ func FollowLevel(ctx context.Context, m *control.Mirror) error {
 		if err := outgrown(m); err != nil {
 			return err
 		}
-		if patience.Doze(ctx, levelCheckInterval, next); ctx.Err() != nil {
+		select {
+		case <-next:
+		case <-time.After(levelCheckInterval):
+		case <-ctx.Done():
 			return nil
 		}
 	}

@@ -103,7 +103,7 @@ func workerShow(c *command.CLI) *cobra.Command {
 		Example: "  hangar worker info 3 --node 8f3a",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			number, err := strconv.ParseUint(args[0], 10, 64)
-			if err != nil || number < 0 {
+			if err != nil {
 				return command.UsageError(fmt.Errorf("worker %q: want its number, see hangar worker list", args[0]))
 			}
 			return callNodes(c, cmd, adminclient.GetWorkerInfo(adminv2.WhichWorker{ID: &number}), printWorker)
