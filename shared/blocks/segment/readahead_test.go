@@ -99,7 +99,7 @@ func testDiskReadsPerObject(t *testing.T) {
 	}
 }
 
-// fastFile serves one read per millisecond, and counts the requests to prefetch.
+// fastFile holds one record, serves it once per millisecond, and counts the requests to prefetch.
 type fastFile struct {
 	coldFile
 	busy       chan struct{}
@@ -109,9 +109,11 @@ type fastFile struct {
 func (f *fastFile) Prefetch(_, _ int64) { f.prefetches.Add(1) }
 
 func (f *fastFile) ReadAt(b []byte, offset int64) (int, error) {
-	f.busy <- struct{}{}
-	defer func() { <-f.busy }()
-	time.Sleep(time.Millisecond)
+	if offset == fileHeader+recordHeader { // the kernel fetches the rest of the record with its first piece
+		f.busy <- struct{}{}
+		time.Sleep(time.Millisecond)
+		<-f.busy
+	}
 	return f.File.ReadAt(b, offset)
 }
 
