@@ -157,14 +157,15 @@ func (j *job) reconcileVersion(ctx context.Context, c replication.Change) error 
 // version itself may be older, such as an imported object, or a multipart upload that began earlier.
 // Only a Hangar server reports the arrival of a replica.
 func (j *job) arrivedSinceBackup(atTarget *remote.Head) (late, known bool) {
+	arrived, err := time.Parse(time.RFC3339Nano, atTarget.Header.Get("X-Hangar-Arrived"))
+	if err == nil && j.mode == replication.Replicas && !atTarget.Marker { // more precise than the listing's whole seconds
+		return j.sinceBackup(arrived) || !atTarget.Modified.Before(j.remote.RestoredFrom), true
+	}
 	if late = j.sinceBackup(atTarget.Modified); late || j.mode != replication.Replicas {
 		return late, true
 	}
 	if atTarget.Marker { // it arrived no earlier than the versions below it, which the job has already handled
 		return j.fetched > 0, true
-	}
-	if arrived, err := time.Parse(time.RFC3339Nano, atTarget.Header.Get("X-Hangar-Arrived")); err == nil {
-		return j.sinceBackup(arrived), true
 	}
 	return false, atTarget.Header.Get("X-Amz-Replication-Status") != "REPLICA"
 }
