@@ -10,7 +10,7 @@ import (
 
 const healthPath = "/minio/health/"
 
-// isMinIOHealth reports whether r is one of MinIO's health checks, and those are enabled.
+// isMinIOHealth reports whether MinIO's health checks are enabled and r requests a health check.
 func (g *Gateway) isMinIOHealth(r *httpd.Request) bool {
 	return g.cfg.MinIOHealth && (r.Method == http.MethodGet || r.Method == http.MethodHead) && strings.HasPrefix(r.RawPath, healthPath)
 }

@@ -24,7 +24,7 @@ const (
 	metricsJWT    = "jwt"    // a token signed by an administrator, from `mc admin prometheus generate`
 )
 
-// isMinIOMetrics reports whether r asks for MinIO's Prometheus metrics, and those are enabled.
+// isMinIOMetrics reports whether MinIO's Prometheus metrics are enabled and r requests the metrics.
 func (g *Gateway) isMinIOMetrics(r *httpd.Request) bool {
 	return g.cfg.MinIOMetrics != "" && r.Method == http.MethodGet && strings.HasPrefix(r.RawPath, metricsPath)
 }

@@ -40,7 +40,7 @@ var mcCommands = []struct {
 	{"ls", 1, onTarget(list)}, {"stat", 1, onTarget(stat)}, {"cp", 2, upload}, {"pipe", 1, onTarget(pipe)}, {"cat", 1, onTarget(cat)},
 }
 
-// onTarget adapts a command whose first argument is ALIAS/BUCKET/KEY.
+// onTarget parses the first argument as ALIAS/BUCKET/KEY, and passes the result to the command.
 func onTarget(run func(*mcCall, target) error) func(*mcCall) error {
 	return func(c *mcCall) error {
 		t, err := c.target(c.args[0])

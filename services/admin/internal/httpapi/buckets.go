@@ -116,7 +116,7 @@ func createBucket(c call, in adminv2.NewBucket) (none adminv2.BucketInfo, _ erro
 	return changed(c, b.ID, receipt, nil)
 }
 
-// onBucket adapts a handler that takes the bucket whose id is in a query parameter.
+// onBucket adapts a handler for one bucket. A query parameter holds the bucket id.
 func onBucket[In, Out any](p openapi.Parameter, do func(call, object.BucketID, In) (Out, error)) func(call, In) (Out, error) {
 	return func(c call, in In) (none Out, _ error) {
 		id, err := parseBucket(c.Query(p.Name))

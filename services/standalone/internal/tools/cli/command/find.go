@@ -190,7 +190,7 @@ func (c *CLI) CompleteArgs(more bool, lists ...Completer) cobra.CompletionFunc {
 	}
 }
 
-// CompleteFirstArg completes the first argument of each subcommand whose usage line names it with
+// CompleteFirstArg adds shell completion to a subcommand if the first argument in its usage line is
 // the given placeholder, such as BUCKET. A subcommand's own completion takes precedence.
 func (c *CLI) CompleteFirstArg(parent *cobra.Command, placeholder string, list Completer) *cobra.Command {
 	for _, cmd := range parent.Commands() {
