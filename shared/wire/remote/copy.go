@@ -68,7 +68,7 @@ var (
 func (b *Bucket) Copy(ctx context.Context, o *Object, src *Source) (Copied, error) {
 	var c *copying
 	var top *Head
-	var buried []string // ids of copies that the store has ordered below an older version
+	buried := []string{o.Duplicate} // ids of copies that the store has ordered below an older version
 	err := b.writeOnTop(ctx, o.Key, func() (onTop bool, err error) {
 		c = &copying{b: b, o: o, src: src}
 		if err := c.upload(ctx); err != nil || !o.OnTop || c.stored.FromHangar() {

@@ -36,6 +36,9 @@ type Object struct {
 	IfETag   string
 	// OnTop requires the copy to end up as the current version.
 	OnTop bool
+	// Duplicate is the version id of an earlier, noncurrent copy of the same version, or empty. That
+	// copy is removed once the new copy is current.
+	Duplicate string
 }
 
 // Checksum is one of S3's additional checksums (x-amz-checksum-*). The zero value means no

@@ -129,7 +129,7 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 	case err != nil:
 		return err
 	case id == "":
-		return j.put(ctx, o, rule.StorageClass)
+		return j.put(ctx, o, j.toRemoteObject(o, rule.StorageClass))
 	case c.Kind != replication.Altered && !hasAttributes(o), rule.SkipReplicaChanges && o.Replica:
 		return nil
 	}
@@ -145,8 +145,8 @@ func (j *plainJob) version(ctx context.Context, c replication.Change) error {
 // content.
 func hasAttributes(o *objects.Original) bool { return len(o.Tags) > 0 || locked(o) }
 
-func (j *plainJob) put(ctx context.Context, o *objects.Original, class string) error {
-	err := j.send(ctx, o, j.toRemoteObject(o, class))
+func (j *plainJob) put(ctx context.Context, o *objects.Original, upload *remote.Object) error {
+	err := j.send(ctx, o, upload)
 	if err == nil || incomplete(err) {
 		j.sent, j.theirs = markOf(&o.Info), nil
 	}
@@ -230,11 +230,16 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 	if err != nil {
 		return err
 	}
-	if atTarget == nil || atTarget.Size != o.Size || j.foreign(atTarget) {
-		return j.put(ctx, o, rule.StorageClass)
+	upload := j.toRemoteObject(o, rule.StorageClass)
+	if atTarget == nil || j.foreign(atTarget) {
+		return j.put(ctx, o, upload)
 	}
-	if m := markIn(atTarget); !m.matches(&o.Info, atTarget.ETag) && (m != mark{} || atTarget.ETag != o.ETag || j.isNew(o.VersionID)) {
-		return j.put(ctx, o, rule.StorageClass)
+	m := markIn(atTarget)
+	if atTarget.Size != o.Size || !m.matches(&o.Info, atTarget.ETag) && (m != mark{} || atTarget.ETag != o.ETag || j.isNew(o.VersionID)) {
+		if upload.Duplicate, err = j.misordered(ctx, &o.Info, m); err != nil {
+			return err
+		}
+		return j.put(ctx, o, upload)
 	}
 	// A null version may have been written again with the same time and content, but other tags.
 	concerned := func(c replication.Change) bool {
@@ -245,6 +250,23 @@ func (j *plainJob) current(ctx context.Context, o *objects.Original) error {
 		return nil
 	}
 	return j.alter(ctx, o, atTarget)
+}
+
+// misordered returns the version id of Hangar's copy of o, if the target's current object, whose mark
+// is given, is the copy of an older version. That happens if the older version was sent late, or if
+// the target reordered two writes and the session ended before it could repeat the second one.
+func (j *plainJob) misordered(ctx context.Context, o *objects.Info, current mark) (string, error) {
+	if made := current.made(); j.mode != replication.History || made.IsZero() || made.After(o.Modified) {
+		return "", nil
+	}
+	id, err := j.find(ctx, o)
+	if err != nil || id == "" || id == record.NullVersion {
+		return "", err
+	}
+	if m, err := j.markAt(ctx, id); err != nil || m.version != markOf(o) {
+		return "", err
+	}
+	return id, nil
 }
 
 // deleted deletes the target's current object, if the rule replicates the deletion. The parameter
