@@ -66,7 +66,7 @@ func TestProxies(t *testing.T) {
 				".example.org {", ".example.org {\n\ttls "+certificate+" "+certificate,
 			).Replace(config)
 			start(t, config, addr)
-			useProxy(t, s, addr, filepath.Join(secrets, "ca.crt"))
+			useProxy(t, s, name, addr, filepath.Join(secrets, "ca.crt"))
 		})
 	}
 }
@@ -170,7 +170,7 @@ func startTraefik(t *testing.T, config, addr string) {
 }
 
 // useProxy sends the kinds of request that reverse proxies commonly break.
-func useProxy(t *testing.T, s *harness.Server, addr, authority string) {
+func useProxy(t *testing.T, s *harness.Server, proxy, addr, authority string) {
 	t.Helper()
 	pem, err := os.ReadFile(authority)
 	must(t, err)
@@ -183,13 +183,22 @@ func useProxy(t *testing.T, s *harness.Server, addr, authority string) {
 	c := harness.SDK("https://"+proxyNames[0], func(o *s3.Options) { o.HTTPClient = web })
 	object := &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("proxy//ü +%20'(.txt")}
 	body := content(7, 3<<20)
-	_, err = c.PutObject(ctx, &s3.PutObjectInput{Bucket: object.Bucket, Key: object.Key, Body: bytes.NewReader(body), Metadata: map[string]string{"with_and.in": "kept"}})
+	field := "with_and.in"
+	upload := func() error {
+		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: object.Bucket, Key: object.Key, Body: bytes.NewReader(body), Metadata: map[string]string{field: "kept"}})
+		return err
+	}
+	// Newer builds of Caddy drop headers with an underscore. Hangar's refusal must name the header.
+	if err = upload(); proxy == "Caddy" && err != nil && strings.Contains(err.Error(), "a proxy may have changed them: x-amz-meta-"+field) {
+		field = "with.in"
+		err = upload()
+	}
 	must(t, err)
 	got, err := c.GetObject(ctx, object)
 	must(t, err)
 	back, err := io.ReadAll(got.Body)
 	must(t, err)
-	if !bytes.Equal(back, body) || got.Metadata["with_and.in"] != "kept" {
+	if !bytes.Equal(back, body) || got.Metadata[field] != "kept" {
 		t.Errorf("read %d bytes and %v", len(back), got.Metadata)
 	}
 	refusedEarly(ctx, t, web)
