@@ -250,14 +250,14 @@ func (alwaysBehind) Current(_ context.Context, atLeast uint64) (uint64, error) {
 // TestRowsWhileBehind: the table is the same for those who are always behind.
 func TestRowsWhileBehind(t *testing.T) {
 	t.Run("memory", func(t *testing.T) {
-		metatest.RunRows(t, func(t *testing.T) metaapi.Rows {
+		metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows {
 			c := newCluster(t, 3, 3)
 			c.setAccess(2, c.nodes...)
 			return admittedRows{c.client, alwaysBehind{}}
 		})
 	})
 	t.Run("some", func(t *testing.T) {
-		metatest.RunRows(t, func(t *testing.T) metaapi.Rows {
+		metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows {
 			c := newCluster(t, 3, 3)
 			c.setAccess(2, c.nodes[0])
 			c.setAccess(3, c.nodes[1])

@@ -31,7 +31,7 @@ func val(s string) *metaapi.Value {
 func TestClient(t *testing.T) {
 	for _, size := range []struct{ rf, nodes int }{{1, 1}, {1, 3}, {2, 3}, {3, 3}, {3, 7}} {
 		t.Run(fmt.Sprintf("rf%d of %d", size.rf, size.nodes), func(t *testing.T) {
-			metatest.RunRows(t, func(t *testing.T) metaapi.Rows { return newCluster(t, size.rf, size.nodes).client })
+			metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows { return newCluster(t, size.rf, size.nodes).client })
 		})
 	}
 }
@@ -39,21 +39,21 @@ func TestClient(t *testing.T) {
 // With one of three nodes gone, everything still works.
 func TestClientWithoutOneNode(t *testing.T) {
 	t.Run("cut", func(t *testing.T) {
-		metatest.RunRows(t, func(t *testing.T) metaapi.Rows {
+		metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows {
 			c := newCluster(t, 3, 3)
 			c.net.Cut(c.nodes[rand.IntN(3)], true)
 			return c.client
 		})
 	})
 	t.Run("failing", func(t *testing.T) {
-		metatest.RunRows(t, func(t *testing.T) metaapi.Rows {
+		metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows {
 			c := newCluster(t, 3, 3)
 			c.replicas[c.nodes[rand.IntN(3)]].SetDown(fault.New(fault.StorageFull, "no space"))
 			return c.client
 		})
 	})
 	t.Run("joint", func(t *testing.T) {
-		metatest.RunRows(t, func(t *testing.T) metaapi.Rows {
+		metatest.RunRowsWith(t, runInBubble, func(t *testing.T) metaapi.Rows {
 			c := newCluster(t, 3, 3)
 			for range 3 {
 				c.add(t)

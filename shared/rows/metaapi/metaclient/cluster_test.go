@@ -32,6 +32,12 @@ func inBubble(t *testing.T, test func(*testing.T)) {
 	})
 }
 
+// runInBubble is t.Run with a fake clock, on which a busy machine cannot exceed testTiming.
+func runInBubble(t *testing.T, name string, test func(*testing.T)) bool {
+	t.Helper()
+	return t.Run(name, func(t *testing.T) { inBubble(t, test) })
+}
+
 func testTiming() register.Timing {
 	timing := register.DefaultTiming()
 	timing.Round = 100 * time.Millisecond

@@ -43,7 +43,7 @@ func TestItems(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			metatest.RunItems(t, func(t *testing.T) metaapi.ItemRows {
+			metatest.RunItemsWith(t, runInBubble, func(t *testing.T) metaapi.ItemRows {
 				c := prepare(t)
 				return settling{c.client, c.net}
 			})

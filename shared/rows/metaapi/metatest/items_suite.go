@@ -23,16 +23,21 @@ import (
 // RunItems is the conformance suite of what metaapi.ItemRows adds to
 // metaapi.Rows. fresh returns an empty table each time it is called.
 func RunItems(t *testing.T, fresh func(t *testing.T) metaapi.ItemRows) {
-	t.Run("Many", func(t *testing.T) { testMany(t, fresh(t)) })
-	t.Run("ManyBlind", func(t *testing.T) { testManyBlind(t, fresh(t)) })
-	t.Run("ManyErrors", func(t *testing.T) { testManyErrors(t, fresh(t)) })
-	t.Run("ManyRaces", func(t *testing.T) { testManyRaces(t, fresh(t)) })
-	t.Run("KeyRanges", func(t *testing.T) { testKeyRanges(t, fresh(t)) })
-	t.Run("Bodies", func(t *testing.T) { testBodiesAlong(t, fresh(t)) })
-	t.Run("LargeHeads", func(t *testing.T) { testLargeHeads(t, fresh(t)) })
-	t.Run("Index", func(t *testing.T) { testIndex(t, fresh(t)) })
-	t.Run("Since", func(t *testing.T) { testSince(t, fresh(t), false) })
-	t.Run("SincePages", func(t *testing.T) { testSincePages(t, fresh(t)) })
+	RunItemsWith(t, (*testing.T).Run, fresh)
+}
+
+// RunItemsWith is RunItems with a replacement for t.Run, for example one that uses a fake clock.
+func RunItemsWith(t *testing.T, run func(*testing.T, string, func(*testing.T)) bool, fresh func(t *testing.T) metaapi.ItemRows) {
+	run(t, "Many", func(t *testing.T) { testMany(t, fresh(t)) })
+	run(t, "ManyBlind", func(t *testing.T) { testManyBlind(t, fresh(t)) })
+	run(t, "ManyErrors", func(t *testing.T) { testManyErrors(t, fresh(t)) })
+	run(t, "ManyRaces", func(t *testing.T) { testManyRaces(t, fresh(t)) })
+	run(t, "KeyRanges", func(t *testing.T) { testKeyRanges(t, fresh(t)) })
+	run(t, "Bodies", func(t *testing.T) { testBodiesAlong(t, fresh(t)) })
+	run(t, "LargeHeads", func(t *testing.T) { testLargeHeads(t, fresh(t)) })
+	run(t, "Index", func(t *testing.T) { testIndex(t, fresh(t)) })
+	run(t, "Since", func(t *testing.T) { testSince(t, fresh(t), false) })
+	run(t, "SincePages", func(t *testing.T) { testSincePages(t, fresh(t)) })
 }
 
 func itemKey(key, sub string) metaapi.RowKey {

@@ -20,17 +20,22 @@ import (
 // RunRows is the conformance suite of metaapi.Rows. fresh returns an empty
 // table each time it is called.
 func RunRows(t *testing.T, fresh func(t *testing.T) metaapi.Rows) {
-	t.Run("Notes", func(t *testing.T) { testRowNotes(t, fresh(t)) })
-	t.Run("PutGetDelete", func(t *testing.T) { testPutGetDelete(t, fresh(t)) })
-	t.Run("Update", func(t *testing.T) { testUpdate(t, fresh(t)) })
-	t.Run("UpdateRaces", func(t *testing.T) { testUpdateRaces(t, fresh(t)) })
-	t.Run("Replaced", func(t *testing.T) { testReplaced(t, fresh(t)) })
-	t.Run("Canceled", func(t *testing.T) { testCanceled(t, fresh(t)) })
-	t.Run("Counters", func(t *testing.T) { testCounters(t, fresh(t)) })
-	t.Run("Past", func(t *testing.T) { testPast(t, fresh(t)) })
-	t.Run("Scan", func(t *testing.T) { testScan(t, fresh(t)) })
-	t.Run("ScanPages", func(t *testing.T) { testScanPages(t, fresh(t)) })
-	t.Run("ScanKey", func(t *testing.T) { testScanKey(t, fresh(t)) })
+	RunRowsWith(t, (*testing.T).Run, fresh)
+}
+
+// RunRowsWith is RunRows with a replacement for t.Run, for example one that uses a fake clock.
+func RunRowsWith(t *testing.T, run func(*testing.T, string, func(*testing.T)) bool, fresh func(t *testing.T) metaapi.Rows) {
+	run(t, "Notes", func(t *testing.T) { testRowNotes(t, fresh(t)) })
+	run(t, "PutGetDelete", func(t *testing.T) { testPutGetDelete(t, fresh(t)) })
+	run(t, "Update", func(t *testing.T) { testUpdate(t, fresh(t)) })
+	run(t, "UpdateRaces", func(t *testing.T) { testUpdateRaces(t, fresh(t)) })
+	run(t, "Replaced", func(t *testing.T) { testReplaced(t, fresh(t)) })
+	run(t, "Canceled", func(t *testing.T) { testCanceled(t, fresh(t)) })
+	run(t, "Counters", func(t *testing.T) { testCounters(t, fresh(t)) })
+	run(t, "Past", func(t *testing.T) { testPast(t, fresh(t)) })
+	run(t, "Scan", func(t *testing.T) { testScan(t, fresh(t)) })
+	run(t, "ScanPages", func(t *testing.T) { testScanPages(t, fresh(t)) })
+	run(t, "ScanKey", func(t *testing.T) { testScanKey(t, fresh(t)) })
 }
 
 var suiteBucket = object.BucketID{0: 0xb0}

@@ -90,12 +90,10 @@ func testScan(t *testing.T, rows metaapi.Rows) {
 	}
 	for _, test := range tests {
 		for _, limit := range []int{1, 2, 3, 1000} {
-			t.Run(fmt.Sprint(test.name, "/", limit), func(t *testing.T) {
-				test.r.Table, test.r.Bucket, test.r.Limit = metaapi.Objects, suiteBucket, limit
-				if diff := cmp.Diff(test.want, list(t, rows, test.r)); diff != "" {
-					t.Fatalf("listing (-want +got):\n%s", diff)
-				}
-			})
+			test.r.Table, test.r.Bucket, test.r.Limit = metaapi.Objects, suiteBucket, limit
+			if diff := cmp.Diff(test.want, list(t, rows, test.r)); diff != "" {
+				t.Errorf("%s, limit %d: listing (-want +got):\n%s", test.name, limit, diff)
+			}
 		}
 	}
 }
