@@ -274,8 +274,8 @@ $(LINT):
 	$(SAY) "Building golangci-lint $(LINT_VERSION) (once; a few minutes)"
 	@GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
 
-vulnerabilities: ## look for known vulnerabilities in the code that Hangar calls
-	@$(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) ./... ./client/...
+vulnerabilities: ## look for known vulnerabilities in the code that a release calls; VULNDB=URL for a mirror of the database
+	@GOTOOLCHAIN=$(RELEASE_GO) $(GO) run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) $(if $(VULNDB),-db $(VULNDB)) ./... ./client/...
 
 tidy: ## check go.mod files and the rules for imports
 	$(SAY) "Tidy"
@@ -347,7 +347,7 @@ NFPM_VERSION := v2.48.0
 NFPM_MODULE  := github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
 SBOM_MODULE  := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 # Each version of Go compiles different bytes. Go downloads this one if another is installed.
-RELEASE_GO   := go1.26.8
+RELEASE_GO   := go1.27.3
 PROCESSORS   ?= amd64 arm64 armv7
 SYSTEMS      ?= linux $(if $(filter file,$(origin PROCESSORS)),darwin windows freebsd)
 $(NFPM):
@@ -362,6 +362,9 @@ images: ## container images and the Helm chart in bin/packages; PUSH=registry.ex
 	@! docker info >/dev/null 2>&1 || $(MAKE) --no-print-directory compose-images
 	$(SAY) "Container images (some minutes for each processor the first time)"
 	@GO=$(GO) VERSION='$(PACKAGE_VERSION)' OUT=$(BIN)/packages PUSH='$(PUSH)' deploy/images/build.sh $(filter-out armv7,$(PROCESSORS))
+
+release-test: clients released ## make test with the version of Go that builds releases
+	@GOTOOLCHAIN=$(RELEASE_GO) $(MAKE) --no-print-directory test
 
 release: ## build a reproducible release in bin/release: archives, packages, images, chart, SBOMs and checksums; PROCESSORS and SYSTEMS as for packages
 	$(SAY) "Release (some minutes for each platform the first time)"

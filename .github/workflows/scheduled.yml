@@ -19,6 +19,7 @@ jobs:
           - consistency-bites
           - upgrades
           - clients-test
+          - release-test
           - fuzz FUZZTIME=5m
           - vulnerabilities
     uses: ./.github/workflows/ci.yml
