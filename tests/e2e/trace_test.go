@@ -184,7 +184,7 @@ func check(all []span, op string, want []string) string {
 		}
 	}
 	for _, w := range want {
-		if !served[w] {
+		if !slices.ContainsFunc(strings.Split(w, " or "), func(name string) bool { return served[name] }) {
 			return fmt.Sprintf("no span of %s in %v", w, all)
 		}
 	}
@@ -211,7 +211,11 @@ func traced(t *testing.T, c traces, write, read string, copies int) {
 		wrote := []string{"ask meta.row > kv.commit", "ask meta.row > journal.append", "ask meta.row > journal.sync", "ask meta.row > badger.apply"}
 		found := []string{"ask meta.row > badger.get"}
 		if size > 100 {
-			wrote = append(wrote, "ask blocks.put > segment.append", "ask blocks.ref > segment.sync", "ask blocks.ref > badger.commit")
+			synced := "ask blocks.ref > segment.sync"
+			if copies > 1 { // a busy machine makes the links between zones slow, and then each put syncs its block
+				synced += " or ask blocks.put > segment.sync"
+			}
+			wrote = append(wrote, "ask blocks.put > segment.append", synced, "ask blocks.ref > badger.commit")
 			// A process of the same user reads the file itself.
 			found = append(found, map[bool]string{true: "ask blocks.get > segment.open", false: "ask blocks.get > segment.read"}[copies > 1])
 		}
