@@ -11,6 +11,15 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/tools/cli/command"
 )
 
+func TestMissingDataDirectoryIsAUsageError(t *testing.T) {
+	for _, name := range []string{"secrets", "renew"} {
+		_, err := run(t, "init", name)
+		if coded, ok := errors.AsType[*command.Error](err); !ok || coded.Code != command.ExitUsage || !strings.Contains(err.Error(), "--data DIR") {
+			t.Errorf("hangar init %s: %v, want a usage error", name, err)
+		}
+	}
+}
+
 func TestCommandsOfOtherToolsGetAHint(t *testing.T) {
 	named := regexp.MustCompile(`hangar ((?:bucket|key) [a-z-]+)`)
 	for typed, want := range map[string]string{

@@ -60,7 +60,7 @@ directory: NAME-nats and so on.`,
 				})
 			}
 			if c.Dir() == "" {
-				return fmt.Errorf("specify a directory for the secrets: hangar init secrets --data DIR")
+				return command.UsageError(fmt.Errorf("specify a directory for the secrets: hangar init secrets --data DIR"))
 			}
 			o.Dir = c.Dir()
 			return secrets.Make(o)

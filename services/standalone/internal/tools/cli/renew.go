@@ -39,7 +39,7 @@ the Helm chart and the package hangar-services run this command for you.`,
 				return kubesecrets.Edit(cmd.Context(), api, prefix, renew)
 			}
 			if c.Dir() == "" {
-				return errors.New("name the secrets directory: hangar init renew --data DIR")
+				return command.UsageError(errors.New("specify the secrets directory: hangar init renew --data DIR"))
 			}
 			for {
 				if err := renew(c.Dir()); err != nil || !watch || patience.Sleep(cmd.Context(), time.Hour) != nil {
