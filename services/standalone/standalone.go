@@ -56,7 +56,7 @@ type Config struct {
 	LocalTLS LocalTLS
 
 	Disks      []string `env:"HANGAR_DISKS" desc:"Directories on separate disks, comma separated. The store survives the loss of any one of them"`
-	DiskCopies int      `env:"HANGAR_DISK_COPIES" envDefault:"0" desc:"Number of those disks that hold each object: 1, 2 or 3. 0 changes nothing, and means 2 for a new store"`
+	DiskCopies int      `env:"HANGAR_DISK_COPIES" envDefault:"0" desc:"Number of disks in HANGAR_DISKS that hold each object: 1, 2 or 3. 0 changes nothing, and means 2 for a new store"`
 
 	Region      string              `env:"HANGAR_REGION" envDefault:"hangar" desc:"S3 region of a new cluster"`
 	Consistency catalog.Consistency `env:"HANGAR_CONSISTENCY_MODE" envDefault:"consistent" desc:"Consistency mode of a new cluster: consistent; degraded (reads need only one replica); dangerous (reads and writes need only one replica)"`

@@ -40,7 +40,7 @@ type BackupSchedule struct {
 	// Preferred keeps the job on one machine, whose disk the destination may be.
 	Preferred    string    `json:"preferred,omitempty" jsonschema:"the process that wrote the last backup"`
 	Holder       string    `json:"holder,omitempty" jsonschema:"the process that is backing up now"`
-	Renewed      time.Time `json:"renewed,omitzero" jsonschema:"the last sign of life of a holder"`
+	Renewed      time.Time `json:"renewed,omitzero" jsonschema:"the last heartbeat of the process that holds the job"`
 	Destinations []string  `json:"destinations,omitempty" jsonschema:"the initialized destinations, most recently used first"`
 	NextShare    int       `json:"nextShare,omitempty" jsonschema:"the part of the backup that the next run verifies"`
 	CycleBegan   time.Time `json:"cycleBegan,omitzero" jsonschema:"when part 0 was verified"`

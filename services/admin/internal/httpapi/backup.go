@@ -24,7 +24,7 @@ func backupStatusOperations() []operation {
 			func(c call) (adminv2.BackupStatus, error) { return c.s.ops.Backups.Status(c.ctx) }),
 		read("GetBackupSchedule", tagBackup, "When the next scheduled backup is due, and which process runs it. An extension.",
 			func(c call) (adminv2.BackupSchedule, error) { return c.s.ops.Backups.Schedule(c.ctx) }),
-		write("UpdateBackupSchedule", tagBackup, "Replaces that state by compare-and-set; processes with HANGAR_BACKUP_TO call it. An extension.",
+		write("UpdateBackupSchedule", tagBackup, "Replaces the backup schedule by compare-and-set; processes with HANGAR_BACKUP_TO call it. An extension.",
 			func(c call, in adminv2.BackupSchedule) (adminv2.BackupSchedule, error) {
 				return c.s.ops.Backups.UpdateSchedule(c.ctx, in)
 			}),

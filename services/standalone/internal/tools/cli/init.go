@@ -76,7 +76,7 @@ directory: NAME-nats and so on.`,
 	cmd.Flags().BoolVar(&o.Renew, "renew", false, "reissue all certificates now")
 	cmd.Flags().StringSliceVar(&o.NewPasswords, "new-password", nil, "rotate the NATS password of gateway, meta, blocks or admin; the old password stays valid for a day")
 	c.CompleteFlag(cmd, "new-password", command.Words("gateway", "meta", "blocks", "admin"))
-	cmd.Flags().IntVar(&o.Owner, "owner", -1, "user id that the processes run with (default: yours)")
+	cmd.Flags().IntVar(&o.Owner, "owner", -1, "user id that the processes run with; -1 means yours")
 	return cmd
 }
 

@@ -13,7 +13,7 @@ func referenceOf(root *cobra.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# The command line\n\n```\n%s\n```\n", strings.TrimSpace(root.Long))
 	b.WriteString("\nCompletion for your shell: `hangar completion --help`. Buckets, keys, tokens and nodes are completed from the cluster.\n")
-	b.WriteString("\nThese flags may stand anywhere:\n")
+	b.WriteString("\nThese flags apply to all commands:\n")
 	flagTable(&b, root.PersistentFlags())
 	b.WriteString("\nThis page is generated from the code: `go test ./services/standalone/internal/tools/cli -run Reference -update`.\n")
 	for _, group := range root.Groups() {
@@ -29,6 +29,11 @@ func referenceOf(root *cobra.Command) string {
 
 func chapter(b *strings.Builder, cmd *cobra.Command) {
 	fmt.Fprintf(b, "\n### `%s`\n\n%s.\n", strings.TrimSuffix(cmd.UseLine(), " [flags]"), cmd.Short)
+	for _, alias := range cmd.Aliases {
+		if path := cmd.Parent().CommandPath() + " " + alias; !strings.Contains(cmd.Long, path) {
+			fmt.Fprintf(b, "\nAlias: `%s`.\n", path)
+		}
+	}
 	if cmd.Long != "" && cmd.Name() != "server" { // whose settings are in config.md
 		fmt.Fprintf(b, "\n%s\n", cmd.Long)
 	}

@@ -200,7 +200,7 @@ func misuse(cmd *cobra.Command, err error) string {
 		if n := len(cmd.Flags().Args()); n > 0 {
 			usage += ", not " + terminal.Plural(int64(n), "argument")
 		}
-		return "want " + usage
+		return "expected " + usage
 	}
 	return why
 }

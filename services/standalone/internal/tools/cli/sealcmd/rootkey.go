@@ -90,7 +90,7 @@ Keep a copy on paper. Without the key, the data that it encrypts is lost.`,
 			if !first {
 				what = "It is the last key in " + path + ". Restart all gateways and admin processes with this\nfile. Then retire the old key with hangar seal key retire ID."
 			}
-			return printKeyAdvice(cmd.OutOrStdout(), k, what+"\n\n  "+k.Text())
+			return printKeyAdvice(cmd.OutOrStdout(), k, what+"\n\nThe key to write down:\n\n  "+k.Text())
 		},
 	}
 	by.flags(cmd)
@@ -142,7 +142,7 @@ func printKeyAdvice(w io.Writer, k sealkey.Key, what string) error {
 	if what != "" {
 		what += "\n\n"
 	}
-	_, err := fmt.Fprintf(w, "This is key %s. Write it down on paper, with this name, and keep the paper away from\nthe disks: without the key nobody can read the data that it encrypts.\n\n%s", k.ID(), what)
+	_, err := fmt.Fprintf(w, "This is key %s. Write it down on paper, with this id, and keep the paper away from\nthe disks: without the key nobody can read the data that it encrypts.\n\n%s", k.ID(), what)
 	return err
 }
 

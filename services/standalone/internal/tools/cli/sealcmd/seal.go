@@ -113,7 +113,7 @@ func printSealKeys(p *terminal.Page, s adminv2.SealStatus) {
 
 func printSealStatus(p *terminal.Page, s adminv2.SealStatus) {
 	if !s.Keyring {
-		p.Line(terminal.Warn("Secrets, tags, K2V values and old objects are not encrypted"), ": ", cmp.Or(s.Obstacle, "encryption is about to begin"))
+		p.Line(terminal.Warn("Secrets, tags, K2V values and objects written without a root key are not encrypted"), ": ", cmp.Or(s.Obstacle, "encryption is about to begin"))
 		return
 	}
 	secrets := terminal.Good("encrypted")
