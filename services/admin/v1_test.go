@@ -2,9 +2,9 @@ package admin_test
 
 import "testing"
 
-// TestVersion1 covers the part of Admin API v1 that Garage 2 still serves, with the methods and
-// parameters of v1.
-func TestVersion1(t *testing.T) {
+// TestAdminAPIVersion1 covers the part of Admin API v1 that Garage 2 still serves, with the methods
+// and parameters of v1.
+func TestAdminAPIVersion1(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	s.boot()

@@ -96,9 +96,9 @@ func TestCorruptNodeIsRepaired(t *testing.T) {
 	check()
 }
 
-// TestOnlyCopyRefuses checks that a single node with a corrupt table file warns about the loss,
-// refuses reads of the lost rows, serves all other rows, and accepts new rows.
-func TestOnlyCopyRefuses(t *testing.T) {
+// TestSingleReplicaRefusesReadsOfLostRows checks that a single node with a corrupt table file warns
+// about the loss, refuses reads of the lost rows, serves all other rows, and accepts new rows.
+func TestSingleReplicaRefusesReadsOfLostRows(t *testing.T) {
 	t.Parallel()
 	const n = 600
 	nats, control, cfg := rpctest.NATS(t), newControl(), settings(t, t.TempDir())

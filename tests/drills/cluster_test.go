@@ -82,9 +82,9 @@ func (c *cluster) live(day int) {
 	c.awaitForgotten(c.t, 10)
 }
 
-// TestOldRowsEverywhere rolls back all metadata nodes. No node may serve until an operator confirms
-// that no newer data exists.
-func TestOldRowsEverywhere(t *testing.T) {
+// TestRollbackOfAllMetadataNodesNeedsConfirmation rolls back all metadata nodes. No node may serve
+// until an operator confirms that no newer data exists.
+func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
 	c := newCluster(t)

@@ -82,9 +82,9 @@ func (o *outside) write(name, content string) {
 	}
 }
 
-// TestProgram checks that `go install` resolves all dependencies of the binary. Only the long form
+// TestGoInstall checks that `go install` resolves all dependencies of the binary. Only the long form
 // builds it, which takes a minute of CPU time for each new commit.
-func TestProgram(t *testing.T) {
+func TestGoInstall(t *testing.T) {
 	const program = "hangar.example/hangar.git/services/standalone/cmd/hangar"
 	o := goOutside(t)
 	if !harness.IsLong() {

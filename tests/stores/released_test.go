@@ -15,7 +15,7 @@ import (
 )
 
 // Programs that were written against a released version of package remote keep working.
-func TestReleasedCalls(t *testing.T) {
+func TestReleasedRemoteAPIStillWorks(t *testing.T) {
 	t.Parallel()
 	s, ctx := harness.Start(t), t.Context()
 	at := remote.Address{Endpoint: s.S3, Name: harness.Bucket, Region: "hangar", KeyID: harness.AccessKey, Secret: harness.SecretKey}

@@ -10,7 +10,7 @@ import (
 	"hangar.example/hangar.git/bench/load"
 )
 
-func TestNumbers(t *testing.T) {
+func TestNumberFormatting(t *testing.T) {
 	for f, want := range map[float64]string{0.5: "0.5", 48.26: "48.3", 99.9: "100", 742.4: "742", 1930.7: "1,930", 9996: "10,000", 732499: "732,000"} {
 		if got := thousands(f); got != want {
 			t.Errorf("%v is written %s, not %s", f, got, want)
@@ -55,7 +55,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-func TestGrowth(t *testing.T) {
+func TestMemoryGrowthIsDetected(t *testing.T) {
 	flat := []int64{50 * mib, 200 * mib, 210 * mib, 190 * mib, 205 * mib, 200 * mib, 215 * mib, 200 * mib}
 	if _, _, grows := growth(flat); grows {
 		t.Error("memory that stays is said to grow")

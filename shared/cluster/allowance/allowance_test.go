@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestHours(t *testing.T) {
+func TestRateFollowsTheLocalTimeOfDay(t *testing.T) {
 	var l Line
 	if err := json.Unmarshal([]byte(`{"timeZone":"Europe/Berlin","send":{"bitsPerSecond":5000000,"hours":[{"from":"01:00","to":"6","bitsPerSecond":40000000},{"from":"22:30","to":"01:00"}]}}`), &l); err != nil {
 		t.Fatal(err)

@@ -134,9 +134,9 @@ func TestAnOldStreamIsNotFollowed(t *testing.T) {
 	}
 }
 
-// TestAnOldStreamThatGrew checks that a mirror detects an outdated control stream by comparing
-// records, even after the stream's revision has passed the mirror's revision.
-func TestAnOldStreamThatGrew(t *testing.T) {
+// TestOutdatedStreamIsDetectedDespiteAHigherRevision checks that a mirror detects an outdated control
+// stream by comparing records, even after the stream's revision has passed the mirror's revision.
+func TestOutdatedStreamIsDetectedDespiteAHigherRevision(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	_, gone := b.createCluster(s, m, "one")
@@ -307,9 +307,9 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 	}
 }
 
-// TestACopyOfAnEarlierVersion reads an export that has neither a cluster id in its header nor
+// TestExportOfAnEarlierReleaseIsRead reads an export that has neither a cluster id in its header nor
 // revisions in its records.
-func TestACopyOfAnEarlierVersion(t *testing.T) {
+func TestExportOfAnEarlierReleaseIsRead(t *testing.T) {
 	c, err := ReadCopy(filepath.Join("testdata", "b78d760.export"))
 	if err != nil {
 		t.Fatal(err)

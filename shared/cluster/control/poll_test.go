@@ -38,8 +38,9 @@ func TestPollIntervalGrowsWhileIdle(t *testing.T) {
 	}
 }
 
-// TestALostAnnouncement checks that Stir makes a mirror find a change whose notification was lost.
-func TestALostAnnouncement(t *testing.T) {
+// TestMirrorRecoversFromALostNotification checks that Stir makes a mirror find a change whose
+// notification was lost.
+func TestMirrorRecoversFromALostNotification(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
 	m := must[*Mirror](t)(NewMirror(b.connect(), MirrorOptions{Log: quiet}))

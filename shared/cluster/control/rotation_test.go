@@ -8,7 +8,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-func TestRenewals(t *testing.T) {
+func TestSecretRotation(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
 	first, _, err := s.CreateKey(ctx(t), catalog.Key{Name: "app"})

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestAgesTellCopiesApart checks that two runs of a node that start from the same data get logical
-// clock values that reveal the divergence.
-func TestAgesTellCopiesApart(t *testing.T) {
+// TestAgesRevealDivergedCopies checks that two runs of a node that start from the same data get
+// logical clock values that reveal the divergence.
+func TestAgesRevealDivergedCopies(t *testing.T) {
 	var copied Age
 	for range 100 {
 		copied = copied.Begun().Grown(1).Grown(1)

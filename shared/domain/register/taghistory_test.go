@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestEarlierTags checks that a replica reports all ballots under which it accepted an operation,
-// and whether it may have forgotten earlier ballots.
-func TestEarlierTags(t *testing.T) {
+// TestReplicaReportsEarlierBallots checks that a replica reports all ballots under which it accepted
+// an operation, and whether it may have forgotten earlier ballots.
+func TestReplicaReportsEarlierBallots(t *testing.T) {
 	carry := func(op, tag int64) Request {
 		return Request{Kind: Apply, Row: Row{Tag: at(tag), Op: at(op), Value: &Value{}}}
 	}
@@ -42,9 +42,9 @@ func TestEarlierTags(t *testing.T) {
 	}
 }
 
-// TestEarlierIsBounded checks that a replica's history of ballots stays bounded, however many
+// TestBallotHistoryIsBounded checks that a replica's history of ballots stays bounded, however many
 // operations are rewritten.
-func TestEarlierIsBounded(t *testing.T) {
+func TestBallotHistoryIsBounded(t *testing.T) {
 	p := NewPromises(0)
 	for i := range int64(3 * tagHistoryRoom) {
 		row := new(State)

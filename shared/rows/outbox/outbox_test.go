@@ -25,12 +25,12 @@ import (
 
 var bucket = object.BucketID{7}
 
-// TestNothingIsMissed checks that readers receive every acknowledged write, and never before an
+// TestReadersMissNoChange checks that readers receive every acknowledged write, and never before an
 // earlier acknowledged write of the same object. During the test, writers race, messages are lost,
 // and nodes are partitioned, wiped and replaced. Writers use both the shared outbox and the private
 // outboxes, as gateways do during an upgrade, and readers accept a random part of the changes that
 // they are offered.
-func TestNothingIsMissed(t *testing.T) {
+func TestReadersMissNoChange(t *testing.T) {
 	seeds := uint64(16)
 	if testing.Short() {
 		seeds = 4

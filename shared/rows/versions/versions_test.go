@@ -177,8 +177,9 @@ func (w *world) checkRows() {
 	}
 }
 
-// TestAgainstList changes objects at random, and compares them with a plain list as the model.
-func TestAgainstList(t *testing.T) {
+// TestRandomChangesMatchTheModel changes objects at random, and compares them with a plain list as
+// the model.
+func TestRandomChangesMatchTheModel(t *testing.T) {
 	for seed := range uint64(8) {
 		r, w := rand.New(rand.NewPCG(1, seed)), newWorld(t)
 		grows := 2 + r.IntN(20)
@@ -238,8 +239,8 @@ func TestManyVersions(t *testing.T) {
 	w.checkRows()
 }
 
-// TestLocked checks that no operation deletes a locked version.
-func TestLocked(t *testing.T) {
+// TestLockedVersionsAreNeverDeleted checks that no operation deletes a locked version.
+func TestLockedVersionsAreNeverDeleted(t *testing.T) {
 	w := newWorld(t)
 	w.put(false, false)
 	w.put(true, false)

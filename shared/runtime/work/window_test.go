@@ -89,8 +89,9 @@ func TestRunsBeginInTheWindow(t *testing.T) {
 	}
 }
 
-// TestDue: a machine that is off during the maintenance window still runs the job.
-func TestDue(t *testing.T) {
+// TestJobRunsAfterAMissedWindow: a machine that is off during the maintenance window still runs the
+// job.
+func TestJobRunsAfterAMissedWindow(t *testing.T) {
 	night, noon := time.Date(2026, 1, 2, 3, 10, 0, 0, time.Local), time.Date(2026, 1, 2, 12, 0, 0, 0, time.Local)
 	for _, c := range []struct {
 		window     string

@@ -174,9 +174,9 @@ func TestLongOutage(t *testing.T) {
 	})
 }
 
-// TestSlowIsNotSilent checks that no outage is reported if replies are only late, if other traffic
-// still arrives, or if the local zone does not answer either.
-func TestSlowIsNotSilent(t *testing.T) {
+// TestSlowRepliesAreNotAnOutage checks that no outage is reported if replies are only late, if other
+// traffic still arrives, or if the local zone does not answer either.
+func TestSlowRepliesAreNotAnOutage(t *testing.T) {
 	for name, trouble := range map[string]func(h *fakeZones){
 		"a slow line": func(h *fakeZones) { h.slow = 900 * time.Millisecond },
 		"a full line": func(h *fakeZones) {

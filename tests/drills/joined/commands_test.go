@@ -77,9 +77,9 @@ func TestAnyMachineMayFailAfterApply(t *testing.T) {
 	s.verify("each machine has lost power")
 }
 
-// TestOnlyOpenPort checks that a machine that relays traffic between two other machines cannot be
-// removed until these two can connect directly.
-func TestOnlyOpenPort(t *testing.T) {
+// TestOnlyRelayCannotBeRemoved checks that a machine that relays traffic between two other machines
+// cannot be removed until these two can connect directly.
+func TestOnlyRelayCannotBeRemoved(t *testing.T) {
 	t.Parallel()
 	harness.Long(t)
 	s := newStore(t, "attic")

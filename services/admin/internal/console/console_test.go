@@ -49,7 +49,7 @@ func TestSessions(t *testing.T) {
 	}
 }
 
-func TestLinks(t *testing.T) {
+func TestPresignedURLs(t *testing.T) {
 	link, err := Presign(t.Context(), "http://s3.test:3900", "hangar", "http://console.test", "GK1", "s", S3Request{Method: "PUT", Bucket: "photos", Key: "a b/ü+%.txt", Query: map[string]string{"partNumber": "1"}}, time.Now())
 	if err != nil {
 		t.Fatal(err)

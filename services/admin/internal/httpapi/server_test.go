@@ -17,9 +17,9 @@ func TestShutdownBeforeFirstAccept(t *testing.T) {
 	})
 }
 
-// TestAnswersAfterPauses checks that a keep-alive connection still works after an idle period, also
-// for a request with "Expect: 100-continue", which curl sends.
-func TestAnswersAfterPauses(t *testing.T) {
+// TestKeepAliveSurvivesIdlePeriods checks that a keep-alive connection still works after an idle
+// period, also for a request with "Expect: 100-continue", which curl sends.
+func TestKeepAliveSurvivesIdlePeriods(t *testing.T) {
 	const head = " / HTTP/1.1\r\nHost: h\r\nContent-Length: 6\r\n"
 	lifecycletest.AnswersAfterPauses(t, func() func(context.Context, net.Listener) error {
 		return httpapi.New(httpapi.Options{AdminToken: "t", Log: slog.New(slog.DiscardHandler)}).Serve

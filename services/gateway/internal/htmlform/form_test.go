@@ -116,7 +116,7 @@ func (endless) Read(p []byte) (int, error) {
 }
 
 // Fields up to S3's size limit are accepted.
-func TestTheLongestFields(t *testing.T) {
+func TestFieldsUpToTheSizeLimitAreAccepted(t *testing.T) {
 	head := form("--x", `Content-Disposition: form-data; name="policy"`, "", "")
 	mid := form("", "--x", `Content-Disposition: form-data; name="file"`, "", "")
 	body := head + strings.Repeat("p", htmlform.MaxFieldBytes-len(head)-len(mid)) + mid + strings.Repeat("f", 1<<20) + "\r\n--x--"

@@ -107,7 +107,7 @@ func TestTheBucketNeedsACondition(t *testing.T) {
 	}
 }
 
-func TestSizesAndTimes(t *testing.T) {
+func TestSizeRangeAndExpiration(t *testing.T) {
 	p, err := parse(t, under(`["content-length-range", 5, 10]`, `["content-length-range", 0, 8]`))
 	if err != nil {
 		t.Fatal(err)

@@ -63,10 +63,10 @@ func TestAccessLines(t *testing.T) {
 	}
 }
 
-// TestLogObjectsWait checks that a log object whose write may have succeeded is retried under the
-// same key. A log object that the target bucket refuses is counted as lost, and operators are
-// warned.
-func TestLogObjectsWait(t *testing.T) {
+// TestFailedLogWritesAreRetriedOrCountedAsLost checks that a log object whose write may have
+// succeeded is retried under the same key. A log object that the target bucket refuses is counted as
+// lost, and operators are warned.
+func TestFailedLogWritesAreRetriedOrCountedAsLost(t *testing.T) {
 	view := &control.View{Cluster: catalog.Cluster{ID: "OWNER", Region: "home"}}
 	trail := New(Options{View: func() *control.View { return view }, Now: func() time.Time { return noon }, Log: slog.New(slog.DiscardHandler)})
 	o := download()
@@ -90,9 +90,9 @@ func TestLogObjectsWait(t *testing.T) {
 	}
 }
 
-// TestLogObjectsAreDue: each log object is buffered for the full interval, and a failed write is
-// retried after another interval.
-func TestLogObjectsAreDue(t *testing.T) {
+// TestLogObjectsAreBufferedForOneInterval: each log object is buffered for the full interval, and a
+// failed write is retried after another interval.
+func TestLogObjectsAreBufferedForOneInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		trail := New(Options{View: func() *control.View { return new(control.View) }, DeliverAfter: time.Minute, Log: slog.New(slog.DiscardHandler)})
 		began, attempts := time.Now(), make(chan string, 10)

@@ -91,10 +91,10 @@ func TestDeleteObjectsAuthorizesEachKey(t *testing.T) {
 	}
 }
 
-// TestFolderKeysKeepHolds checks that an access key that may write under one prefix can set legal
-// holds there but cannot remove them. The restriction also applies with the policy that earlier
-// releases gave such keys.
-func TestFolderKeysKeepHolds(t *testing.T) {
+// TestPrefixKeysCannotRemoveLegalHolds checks that an access key that may write under one prefix can
+// set legal holds there but cannot remove them. The restriction also applies with the policy that
+// earlier releases gave such keys.
+func TestPrefixKeysCannotRemoveLegalHolds(t *testing.T) {
 	e := start(t, setup{})
 	e.wants("a lock", e.request(owner, http.MethodPut, "/photos?versioning", []byte(`<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`)), http.StatusOK)
 	e.wants("a lock", e.request(owner, http.MethodPut, "/photos?object-lock", []byte(`<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>`)), http.StatusOK)

@@ -220,9 +220,9 @@ func TestLocksThatAreRefused(t *testing.T) {
 	e.request(owner, "PUT", "/locked/k?legal-hold", []byte("<LegalHold/>")).want(t, "half", 400, "MalformedXML")
 }
 
-// TestPoliciesAskForTags checks conditions on an object's existing tags and on the tags in a
+// TestPolicyConditionsOnTags checks conditions on an object's existing tags and on the tags in a
 // request.
-func TestPoliciesAskForTags(t *testing.T) {
+func TestPolicyConditionsOnTags(t *testing.T) {
 	e := start(t, setup{})
 	e.wants("open", e.request(owner, "PUT", "/photos/open", []byte("o"), "X-Amz-Tagging", "secret=no"), 200)
 	e.wants("secret", e.request(owner, "PUT", "/photos/secret", []byte("s"), "X-Amz-Tagging", "secret=yes"), 200)

@@ -16,8 +16,8 @@ func TestIgnoredACLs(t *testing.T) {
 	e.wants("the object then", e.unsigned("GET", "/lists/k", ""), http.StatusOK)
 }
 
-// TestSharedOrigins: the operator's CORS origins apply to buckets without CORS rules.
-func TestSharedOrigins(t *testing.T) {
+// TestDefaultCORSOrigins: the operator's CORS origins apply to buckets without CORS rules.
+func TestDefaultCORSOrigins(t *testing.T) {
 	e := start(t, setup{lenient: true})
 	ask := []string{"Origin", "https://a.test", "Access-Control-Request-Method", "PUT", "Access-Control-Request-Headers", "authorization,x-amz-date"}
 	a := e.preflight("", "/photos/k", ask...)

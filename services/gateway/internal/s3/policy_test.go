@@ -89,9 +89,9 @@ func TestRefusedPolicies(t *testing.T) {
 	}
 }
 
-// TestOneFolder covers an access key whose policy restricts it to one prefix, and temporary
-// credentials derived from that key.
-func TestOneFolder(t *testing.T) {
+// TestPolicyRestrictsAKeyToOnePrefix covers an access key whose policy restricts it to one prefix,
+// and temporary credentials derived from that key.
+func TestPolicyRestrictsAKeyToOnePrefix(t *testing.T) {
 	e := start(t, setup{})
 	doc, err := policy.ForKey([]byte(`{"Version":"2012-10-17","Statement":[
 		{"Effect":"Allow","Action":"s3:ListBucket","Resource":"arn:aws:s3:::photos","Condition":{"StringLike":{"s3:prefix":"in/*"}}},

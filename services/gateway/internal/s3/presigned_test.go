@@ -134,8 +134,9 @@ func TestRegions(t *testing.T) {
 	}
 }
 
-// TestOldestRegion: in us-east-1, an owner can create an existing bucket again without an error.
-func TestOldestRegion(t *testing.T) {
+// TestCreateBucketIsIdempotentInUSEast1: in us-east-1, an owner can create an existing bucket again
+// without an error.
+func TestCreateBucketIsIdempotentInUSEast1(t *testing.T) {
 	e := start(t, setup{region: "us-east-1"})
 	for _, c := range []struct{ signed, body, code string }{
 		{"us-east-1", "", "none"}, {"eu-west-1", "", "BucketAlreadyOwnedByYou"}, {"us-east-1", "eu-west-1", "BucketAlreadyOwnedByYou"},

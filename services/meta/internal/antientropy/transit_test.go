@@ -95,10 +95,10 @@ func (p *pair) run(t *testing.T) {
 	}
 }
 
-// TestRowsInTransit checks that a large row on its way to another zone is not sent a second time.
-// If the row never arrives, it is repaired once the expected transfer time has passed. All other
-// rows are repaired at once.
-func TestRowsInTransit(t *testing.T) {
+// TestRepairWaitsForRowsInTransit checks that a large row on its way to another zone is not sent a
+// second time. If the row never arrives, it is repaired once the expected transfer time has passed.
+// All other rows are repaired at once.
+func TestRepairWaitsForRowsInTransit(t *testing.T) {
 	const large, round = 200_000, looks * 2 * lookPause
 	for name, c := range map[string]struct {
 		size          int64
@@ -142,9 +142,9 @@ func TestRowsInTransit(t *testing.T) {
 	}
 }
 
-// TestOneEarlyRound checks that a steady stream of large writes causes only one extra anti-entropy
-// round per interval.
-func TestOneEarlyRound(t *testing.T) {
+// TestLargeWritesCauseOneExtraRound checks that a steady stream of large writes causes only one extra
+// anti-entropy round per interval.
+func TestLargeWritesCauseOneExtraRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t, 200_000, true)
 		var writing sync.WaitGroup

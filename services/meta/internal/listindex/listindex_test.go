@@ -248,9 +248,9 @@ func TestListingReadsFewExtraKeys(t *testing.T) {
 	}
 }
 
-// TestChurn checks the index under random writes, overwrites and deletes, including rows at range
-// boundaries, and under failed updates.
-func TestChurn(t *testing.T) {
+// TestIndexFollowsRandomChanges checks the index under random writes, overwrites and deletes,
+// including rows at range boundaries, and under failed updates.
+func TestIndexFollowsRandomChanges(t *testing.T) {
 	k := newFixture(t, true)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for round := range 200 {
@@ -283,8 +283,9 @@ func TestChurn(t *testing.T) {
 	k.check()
 }
 
-// TestOldStore checks that a missing listing index is built while the rows keep changing.
-func TestOldStore(t *testing.T) {
+// TestMissingIndexIsBuiltDuringWrites checks that a missing listing index is built while the rows
+// keep changing.
+func TestMissingIndexIsBuiltDuringWrites(t *testing.T) {
 	k := newFixture(t, false)
 	k.set(true, numbered(0, 1500)...)
 	k.set(false, numbered(100, 700)...)

@@ -140,9 +140,9 @@ func TestSlowLinkIsCrossedOnce(t *testing.T) {
 	}
 }
 
-// TestAShortSilenceCostsNothing checks that a block is not resent to another zone if its receiver
+// TestShortPauseCausesNoResend checks that a block is not resent to another zone if its receiver
 // pauses for less time than resending would take.
-func TestAShortSilenceCostsNothing(t *testing.T) {
+func TestShortPauseCausesNoResend(t *testing.T) {
 	t.Parallel()
 	const size, rate, pause = 400_000, 200_000, 1500 * time.Millisecond
 	var sent putCounter

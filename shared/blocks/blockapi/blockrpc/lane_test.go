@@ -181,9 +181,9 @@ func sentOnce(t *testing.T, lines []*rpctest.Line, before []int64, blocks, size 
 	}
 }
 
-// TestASleepingReplica checks that reads switch quickly away from a replica that hangs, instead of
-// each read waiting for AttemptTimeout.
-func TestASleepingReplica(t *testing.T) {
+// TestReadsAvoidAHungReplica checks that reads switch quickly away from a replica that hangs, instead
+// of each read waiting for AttemptTimeout.
+func TestReadsAvoidAHungReplica(t *testing.T) {
 	c, _ := direct(t, 3, 3, blockrpc.Options{AttemptTimeout: time.Minute, WriteTimeout: time.Minute})
 	var stored []object.Hash
 	for range 50 {

@@ -53,7 +53,7 @@ func TestReferenceToALostBlockIsNotFoundWithAWitness(t *testing.T) {
 }
 
 // A node with a hung disk may go on answering reads from the page cache.
-func TestAWitnessStandsInForAKeeperThatOnlyReads(t *testing.T) {
+func TestWitnessSubstitutesForAReplicaThatCannotWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 20 * time.Second, AttemptTimeout: time.Minute})
 	ring := ringOf(c.ids, 3)

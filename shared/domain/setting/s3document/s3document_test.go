@@ -44,8 +44,8 @@ func text(v rules) string {
 	return fmt.Sprint(string(b), err)
 }
 
-// TestBothForms: a document means the same in XML and in JSON, in each spelling.
-func TestBothForms(t *testing.T) {
+// TestXMLAndJSONAreEquivalent: a document means the same in XML and in JSON, in each spelling.
+func TestXMLAndJSONAreEquivalent(t *testing.T) {
 	var want reader
 	if err := xml.Unmarshal([]byte(`<Rules xmlns="s3"><Rule><ID>a</ID><Days> 3 </Days><On></On><Filter><Prefix> p</Prefix><Tag><Prefix/></Tag><Tag><Larger>5000000</Larger></Tag><Word>x</Word></Filter></Rule></Rules>`), &want); err != nil {
 		t.Fatal(err)

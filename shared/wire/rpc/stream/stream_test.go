@@ -102,9 +102,9 @@ func TestExchange(t *testing.T) {
 	}
 }
 
-// TestFiles checks that a payload that is passed as a file descriptor can be read like any other
-// payload.
-func TestFiles(t *testing.T) {
+// TestPayloadAsFileDescriptor checks that a payload that is passed as a file descriptor can be read
+// like any other payload.
+func TestPayloadAsFileDescriptor(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux: abstract sockets")
 	}
@@ -177,8 +177,8 @@ func TestUninvitedPeersAreRefused(t *testing.T) {
 	}
 }
 
-// TestDamage checks that a frame that was corrupted in transit is rejected.
-func TestDamage(t *testing.T) {
+// TestCorruptFrameIsRejected checks that a frame that was corrupted in transit is rejected.
+func TestCorruptFrameIsRejected(t *testing.T) {
 	a, b := net.Pipe()
 	defer a.Close()
 	defer b.Close()

@@ -50,9 +50,9 @@ func TestSwappedShards(t *testing.T) {
 	}
 }
 
-// TestFiles checks that shard files are still attributed to their object if one drive has lost the
-// object's metadata.
-func TestFiles(t *testing.T) {
+// TestShardsWithoutMetadataBelongToTheirObject checks that shard files are still attributed to their
+// object if one drive has lost the object's metadata.
+func TestShardsWithoutMetadataBelongToTheirObject(t *testing.T) {
 	drives, open := newDrives(t)
 	put(t, drives, all4, "b/k", written{id: 2, at: 2, content: "x"})
 	delete(drives[1], "b/k/"+metaFile)

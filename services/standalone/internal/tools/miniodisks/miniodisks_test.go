@@ -57,8 +57,9 @@ func expect(t *testing.T, d *Disks, want string) {
 	}
 }
 
-// TestOrder checks that keys come in S3's order, and that directories of parts are not listed.
-func TestOrder(t *testing.T) {
+// TestKeysAreListedInS3Order checks that keys come in S3's order, and that directories of parts are
+// not listed.
+func TestKeysAreListedInS3Order(t *testing.T) {
 	drives, open := newDrives(t)
 	for _, key := range []string{"b/a", "b/a/b", "b/a.txt", "b/a-/c", "b/a" + dirSuffix, "b/é", "b/a/b/c/d"} {
 		put(t, drives, all4, key, written{at: 1, content: "x"})
@@ -119,9 +120,9 @@ func TestMissingDrives(t *testing.T) {
 	}
 }
 
-// TestDamage checks that corrupt blocks are reconstructed from other shards, and are never
-// returned.
-func TestDamage(t *testing.T) {
+// TestCorruptShardsAreReconstructed checks that corrupt blocks are reconstructed from other shards,
+// and are never returned.
+func TestCorruptShardsAreReconstructed(t *testing.T) {
 	drives, open := newDrives(t)
 	long := strings.Repeat("0123456789", 523)
 	put(t, drives, all4, "b/k", written{id: 2, at: 2, content: long})
