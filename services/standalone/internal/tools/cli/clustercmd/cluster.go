@@ -72,8 +72,7 @@ func statusCommand(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", GroupID: "cluster", Short: "Show the machines or nodes of the cluster", Args: cobra.NoArgs,
 		Long: `Show the nodes of the cluster. For joined machines, show one row per machine, and
-which machines may fail without an outage. For a server with several disks, show the
-same for each disk.`,
+which machines may fail without an outage. A multi-disk server gets one row per disk.`,
 		Example: "  hangar status\n  hangar status --verbose\n  hangar --data /var/lib/hangar status\n  hangar --endpoint http://10.0.0.1:3903 status --json",
 		RunE: command.Runs(c, adminclient.GetClusterStatus, func(p *terminal.Page, s adminv2.ClusterStatus) {
 			if s.Disks != nil {
