@@ -238,7 +238,8 @@ func parseExportLine(line []byte) (l exportLine, err error) {
 			}
 		}
 	}
-	return l, json.Unmarshal(line, &l)
+	err = json.Unmarshal(line, &l)
+	return l, err
 }
 
 // HasStaleReads reports whether any bucket in the export allows stale reads during a network

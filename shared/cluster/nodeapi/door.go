@@ -71,15 +71,13 @@ func ServeDoor(srv rpc.Server, self object.NodeID, d Door) (stop func(), err err
 var _ Door = Remote{}
 
 // Invite implements Door.
-func (r Remote) Invite(ctx context.Context, order InviteOrder) (line string, err error) {
-	err = r.ask(ctx, opInvite, order, &line)
-	return line, err
+func (r Remote) Invite(ctx context.Context, order InviteOrder) (string, error) {
+	return query[string](ctx, r, opInvite, order)
 }
 
 // Guests implements Door.
-func (r Remote) Guests(ctx context.Context) (all []Guest, err error) {
-	err = r.ask(ctx, opGuests, none{}, &all)
-	return all, err
+func (r Remote) Guests(ctx context.Context) ([]Guest, error) {
+	return query[[]Guest](ctx, r, opGuests, none{})
 }
 
 // LockOut implements Door.

@@ -34,7 +34,6 @@ func ServeLostBlocks(srv rpc.Server, service string, self object.NodeID, page fu
 
 // LostBlocks returns the page at the cursor, which is empty for the first page. Errors: Invalid;
 // Unavailable if a replica cannot be asked, or the node runs an earlier version.
-func (r Remote) LostBlocks(ctx context.Context, cursor []byte) (page LostPage, err error) {
-	err = r.ask(ctx, opLostBlocks, cursor, &page)
-	return page, err
+func (r Remote) LostBlocks(ctx context.Context, cursor []byte) (LostPage, error) {
+	return query[LostPage](ctx, r, opLostBlocks, cursor)
 }

@@ -68,13 +68,13 @@ var (
 )
 
 // Workers implements Operator.
-func (r Remote) Workers(ctx context.Context) (w []Worker, err error) {
-	return w, r.ask(ctx, opWorkers, none{}, &w)
+func (r Remote) Workers(ctx context.Context) ([]Worker, error) {
+	return query[[]Worker](ctx, r, opWorkers, none{})
 }
 
 // Variables implements Operator.
-func (r Remote) Variables(ctx context.Context) (v map[string]string, err error) {
-	return v, r.ask(ctx, opVariables, none{}, &v)
+func (r Remote) Variables(ctx context.Context) (map[string]string, error) {
+	return query[map[string]string](ctx, r, opVariables, none{})
 }
 
 // SetVariable implements Operator.
@@ -91,21 +91,21 @@ func (r Remote) Repair(ctx context.Context, order Repair) error {
 func (r Remote) Snapshot(ctx context.Context) error { return r.ask(ctx, opSnapshot, none{}, &none{}) }
 
 // BlockErrors implements BlockOperator.
-func (r Remote) BlockErrors(ctx context.Context) (e []BlockError, err error) {
-	return e, r.ask(ctx, opBlockErrors, none{}, &e)
+func (r Remote) BlockErrors(ctx context.Context) ([]BlockError, error) {
+	return query[[]BlockError](ctx, r, opBlockErrors, none{})
 }
 
 // BlockInfo implements BlockOperator.
-func (r Remote) BlockInfo(ctx context.Context, hash string) (i BlockInfo, err error) {
-	return i, r.ask(ctx, opBlockInfo, hash, &i)
+func (r Remote) BlockInfo(ctx context.Context, hash string) (BlockInfo, error) {
+	return query[BlockInfo](ctx, r, opBlockInfo, hash)
 }
 
 // RetryBlocks implements BlockOperator.
-func (r Remote) RetryBlocks(ctx context.Context, hashes []object.Hash) (n int64, err error) {
-	return n, r.ask(ctx, opRetryBlocks, hashes, &n)
+func (r Remote) RetryBlocks(ctx context.Context, hashes []object.Hash) (int64, error) {
+	return query[int64](ctx, r, opRetryBlocks, hashes)
 }
 
 // PurgeBlocks implements BlockOperator.
-func (r Remote) PurgeBlocks(ctx context.Context, hashes []object.Hash) (p Purged, err error) {
-	return p, r.ask(ctx, opPurgeBlocks, hashes, &p)
+func (r Remote) PurgeBlocks(ctx context.Context, hashes []object.Hash) (Purged, error) {
+	return query[Purged](ctx, r, opPurgeBlocks, hashes)
 }

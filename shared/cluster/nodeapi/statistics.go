@@ -95,6 +95,6 @@ func ServeStatistics(srv rpc.Server, service string, self object.NodeID, c Count
 }
 
 // Statistics implements Counter.
-func (r Remote) Statistics(ctx context.Context) (s Statistics, err error) {
-	return s, r.ask(ctx, opStatistics, none{}, &s)
+func (r Remote) Statistics(ctx context.Context) (Statistics, error) {
+	return query[Statistics](ctx, r, opStatistics, none{})
 }

@@ -96,14 +96,12 @@ func AskTransfer(ctx context.Context, c rpc.Caller, service string, n object.Nod
 	if !slices.IsSorted(t.Partitions) {
 		return p, fault.New(fault.Invalid, "the partitions of a transfer must ascend")
 	}
-	err = Remote{Caller: c, Service: service, Node: n}.ask(ctx, opTransfer, t, &p)
-	return p, err
+	return query[Progress](ctx, Remote{Caller: c, Service: service, Node: n}, opTransfer, t)
 }
 
 // AskAdopt asks a node to adopt an epoch. Errors as with AskTransfer.
 func AskAdopt(ctx context.Context, c rpc.Caller, service string, n object.NodeID, epoch uint64) (a Adopted, err error) {
-	err = Remote{Caller: c, Service: service, Node: n}.ask(ctx, opAdopt, epoch, &a)
-	return a, err
+	return query[Adopted](ctx, Remote{Caller: c, Service: service, Node: n}, opAdopt, epoch)
 }
 
 // ask calls an operation of the node, with a request and a response in JSON.
@@ -118,4 +116,10 @@ func (r Remote) ask(ctx context.Context, op string, in, out any) error {
 		return err
 	}
 	return fault.Wrap(fault.Internal, json.Unmarshal(m.Head, out), "decoding %T of node %s", out, r.Node)
+}
+
+// query sends a request to the node and returns the decoded response.
+func query[Out any](ctx context.Context, r Remote, op string, in any) (out Out, err error) {
+	err = r.ask(ctx, op, in, &out)
+	return out, err
 }

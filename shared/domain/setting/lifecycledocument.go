@@ -127,7 +127,8 @@ func (d *ruleDocument) rule() (r LifecycleRule, err error) {
 	} else if r.Filter, err = d.Filter.filter(); err != nil {
 		return r, err
 	}
-	return r, d.actions(&r)
+	err = d.actions(&r)
+	return r, err
 }
 
 func (d *ruleDocument) actions(r *LifecycleRule) (err error) {

@@ -136,7 +136,8 @@ func (d *replicationRuleDocument) read() (r ReplicationRule, err error) {
 		r.Priority = *d.Priority
 	}
 	r.Form = d.form()
-	return r, d.Criteria.read(&r)
+	err = d.Criteria.read(&r)
+	return r, err
 }
 
 func (d *selectionDocument) read(r *ReplicationRule) error {

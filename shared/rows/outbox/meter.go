@@ -144,7 +144,8 @@ func (q *Queue) Gap(ctx context.Context) (g Gap, err error) {
 		return g, err
 	}
 	g.tag = row.Tag
-	return g, fault.Wrap(fault.Corrupt, json.Unmarshal(row.Value.Head, &g), "decode the gap of an outbox")
+	err = fault.Wrap(fault.Corrupt, json.Unmarshal(row.Value.Head, &g), "decode the gap of an outbox")
+	return g, err
 }
 
 // Mended deletes the record of dropped changes g. Call Mended after g has stayed unchanged for

@@ -13,7 +13,8 @@ import (
 
 // Read decodes the Change in an outbox entry. Errors: Corrupt.
 func Read(e *outbox.Entry) (c Change, err error) {
-	return c, fault.Wrap(fault.Corrupt, json.Unmarshal(e.Change, &c), "a change of %q", e.Key)
+	err = fault.Wrap(fault.Corrupt, json.Unmarshal(e.Change, &c), "a change of %q", e.Key)
+	return c, err
 }
 
 // maxReasonBytes limits the stored length of an error message from another store.

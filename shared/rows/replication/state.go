@@ -146,7 +146,8 @@ func stateOf(row metaapi.Row) (s State, err error) {
 	if row.Value == nil {
 		return s, nil
 	}
-	return s, fault.Wrap(fault.Corrupt, json.Unmarshal(row.Value.Body, &s), "the state of a replication")
+	err = fault.Wrap(fault.Corrupt, json.Unmarshal(row.Value.Body, &s), "the state of a replication")
+	return s, err
 }
 
 // ErrTaken means that another process has written the state, and so holds the lease.

@@ -164,7 +164,8 @@ func ReadEarlier(path string) (map[string][]Earlier, error) {
 		return nil, err
 	}
 	var all map[string][]Earlier
-	return all, json.Unmarshal(b, &all)
+	err = json.Unmarshal(b, &all)
+	return all, err
 }
 
 // inProcess is the network name of the connections from Server.InProcess, which use net.Pipe.

@@ -134,7 +134,8 @@ func CountAgain(r kv.Reader, leaf blockapi.Leaf, others bool) (c Recount, err er
 	if err := it.Err(); err != nil {
 		return c, err
 	}
-	return c, c.misplaced(r, refs)
+	err = c.misplaced(r, refs)
+	return c, err
 }
 
 // misplaced takes references to blocks without a place out of what was counted.

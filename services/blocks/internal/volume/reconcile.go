@@ -73,7 +73,8 @@ func Reconcile(self object.NodeID, highest Slot, known []Known, specs []Spec, se
 			return Plan{}, err
 		}
 	}
-	return r.plan, r.rest()
+	err := r.rest()
+	return r.plan, err
 }
 
 type reconciler struct {

@@ -38,7 +38,8 @@ func expect(s Source) (x expectations, err error) {
 	if s.ForeignChecksum {
 		return x, nil
 	}
-	return x, x.readChecksum(s.Headers)
+	err = x.readChecksum(s.Headers)
+	return x, err
 }
 
 // readPayload takes what the signature says of the body. An anonymous request

@@ -64,7 +64,7 @@ func searches(c *call, deleting bool) (all []items.Search, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return all, decodeList(body, items.MaxBatchSearches, func(i int, in *readRequest) error {
+	err = decodeList(body, items.MaxBatchSearches, func(i int, in *readRequest) error {
 		switch {
 		case deleting && in.foreign():
 			return fail(invalidRequest, "A deletion does not accept limit, reverse, conflictsOnly or tombstones: ignoring them would delete more than intended.")
@@ -78,6 +78,7 @@ func searches(c *call, deleting bool) (all []items.Search, err error) {
 			Single: in.Single, Conflicts: in.Conflicts, Tombstones: in.Tombstones})
 		return nil
 	})
+	return all, err
 }
 
 func (a *API) readBatch(c *call) (*httpd.Response, error) {

@@ -36,7 +36,8 @@ func (s *Service) ListVersions(ctx context.Context, in ListVersionsInput) (Versi
 		out.More = len(page.Entries) > 0
 		return out, nil
 	}
-	return out, s.addVersions(ctx, in, &out, page)
+	err = s.addVersions(ctx, in, &out, page)
+	return out, err
 }
 
 // restOfVersions resumes a listing within one object: it lists the versions of the key marker's

@@ -131,7 +131,8 @@ func (t *Table) change(tx *ledger, c change) (reply register.Reply, held *record
 			return reply, nil, err
 		}
 	}
-	return reply, finish(&reply, row, c.q.OmitBody), nil
+	held = finish(&reply, row, c.q.OmitBody)
+	return reply, held, nil
 }
 
 // account updates the data that is derived from a changed row: listing index, segment usage, K2V

@@ -348,7 +348,8 @@ func (t *Table) read(r kv.Getter, c change) (reply register.Reply, held *record.
 		return register.Reply{Code: register.Old, Epoch: fence}, nil, nil
 	}
 	reply, _, _ = t.promises.Handle(t.number(c.row), &row.State, t.low(c.slice), c.q)
-	return reply, finish(&reply, row, c.q.OmitBody), nil
+	held = finish(&reply, row, c.q.OmitBody)
+	return reply, held, nil
 }
 
 // load reads a row, the zero Row when there is none. It aliases the store's memory.
