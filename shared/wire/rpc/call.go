@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -162,17 +163,7 @@ func (c *Conn) overNATS(ctx context.Context, t Target, m Message, each func(Answ
 	if err := c.send(ctx, t, reply, m); err != nil {
 		return err
 	}
-	for range max(len(t.Nodes), 1) {
-		select {
-		case a := <-p.answers:
-			if each(a) {
-				return nil
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return awaitAnswers(ctx, p.answers, max(len(t.Nodes), 1), each)
 }
 
 // bound gives ctx a deadline, d from now, if it has none.
@@ -383,13 +374,9 @@ func (p *pending) accept(a Answer) {
 		p.answers <- a
 		return
 	}
-	for i, n := range p.want {
-		if n == a.From {
-			last := len(p.want) - 1
-			p.want[i], p.want = p.want[last], p.want[:last]
-			p.answers <- a
-			return
-		}
+	if i := slices.Index(p.want, a.From); i >= 0 {
+		p.want = slices.Delete(p.want, i, i+1)
+		p.answers <- a
 	}
 }
 

@@ -98,9 +98,7 @@ func (o *Options) setDefaults() {
 			return func(_ context.Context, took time.Duration, err error) { observe(took, err) }
 		}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	if o.Buffers == nil {
 		o.Buffers = heapBuffers{}
 	}
@@ -176,11 +174,8 @@ func Connect(ctx context.Context, o Options) (*Conn, error) {
 	if o.Tracer != nil {
 		c.tracer = o.Tracer.Tracer("hangar/shared/wire/rpc")
 	}
-	if _, ok := ctx.Deadline(); !ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, 15*time.Second)
-		defer cancel()
-	}
+	ctx, cancel := c.bound(ctx, 15*time.Second)
+	defer cancel()
 	if o.InboxPrefix != "" && !strings.HasPrefix(o.InboxPrefix, inboxes) {
 		return nil, fmt.Errorf("the inbox prefix %q does not begin with %s", o.InboxPrefix, inboxes)
 	}

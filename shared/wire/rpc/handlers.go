@@ -7,11 +7,7 @@ import "sync"
 // all of them, and may be called more than once.
 func HandleEach(handle func(string, Handler) (func(), error), handlers map[string]Handler) (stop func(), err error) {
 	var stops []func()
-	stop = sync.OnceFunc(func() {
-		for _, s := range stops {
-			s()
-		}
-	})
+	stop = sync.OnceFunc(func() { stopAll(stops) })
 	for subject, h := range handlers {
 		s, err := handle(subject, h)
 		if err != nil {

@@ -226,6 +226,6 @@ func sendAnswer(s *stream.Conn, a Answer) error {
 	if a.Err == nil {
 		return s.Send(stream.Frame{Head: m.Head, Payload: m.Payload})
 	}
-	status, msg, cause := describe(a.Err)
-	return s.Send(stream.Frame{Status: status, Head: []byte(msg), Payload: []byte(cause)})
+	status, m := describe(a.Err)
+	return s.Send(stream.Frame{Status: status, Head: m.Head, Payload: m.Payload})
 }

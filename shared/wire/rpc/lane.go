@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // Lane joins the connections of one process: a request whose target is served
@@ -43,13 +42,8 @@ func (l *Lane) remove(e *endpoint) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var rest []*endpoint
-	for _, other := range l.subjects[e.subject] {
-		if other != e {
-			rest = append(rest, other)
-		}
-	}
-	if rest == nil {
+	rest := slices.DeleteFunc(slices.Clone(l.subjects[e.subject]), func(other *endpoint) bool { return other == e })
+	if len(rest) == 0 {
 		delete(l.subjects, e.subject)
 		return
 	}
@@ -72,22 +66,13 @@ func (l *Lane) find(t Target, room []*endpoint) []*endpoint {
 		return append(room, here[rand.IntN(len(here))])
 	}
 	for _, n := range t.Nodes {
-		e := of(here, n)
-		if e == nil {
+		i := slices.IndexFunc(here, func(e *endpoint) bool { return e.conn.node == n })
+		if i < 0 {
 			return nil
 		}
-		room = append(room, e)
+		room = append(room, here[i])
 	}
 	return room
-}
-
-func of(here []*endpoint, n object.NodeID) *endpoint {
-	for _, e := range here {
-		if e.conn.node == n {
-			return e
-		}
-	}
-	return nil
 }
 
 // gatherNear is gather within the process.

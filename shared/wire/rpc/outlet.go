@@ -146,13 +146,7 @@ func (o *outlet) awaitDirect(ctx context.Context, limit time.Duration) bool {
 	o.mu.Lock()
 	tried, wait := o.tried, cmp.Or(limit, o.wait)
 	o.mu.Unlock()
-	timeout := time.NewTimer(wait)
-	defer timeout.Stop()
-	select {
-	case <-tried:
-	case <-timeout.C:
-	case <-ctx.Done():
-	}
+	patience.Doze(ctx, wait, tried)
 	return o.usable()
 }
 

@@ -113,11 +113,7 @@ func (c *Conn) register(e *endpoint, group string) (err error) {
 		return fault.New(fault.Invalid, "subject %s is served already", e.subject)
 	}
 	// One channel and one goroutine for all subjects: there may be thousands.
-	if group == "" {
-		e.sub, err = c.nc.ChanSubscribe(e.subject, c.requests)
-	} else {
-		e.sub, err = c.nc.ChanQueueSubscribe(e.subject, group, c.requests)
-	}
+	e.sub, err = c.nc.ChanQueueSubscribe(e.subject, group, c.requests) // an empty group subscribes without a queue
 	if err != nil {
 		return fault.Wrap(fault.Unavailable, err, "subscribing to %s", e.subject)
 	}

@@ -179,11 +179,9 @@ func smallAnswer(a Answer) (status byte, m Message) {
 		a.Err = err
 	}
 	if a.Err != nil {
-		var msg, cause string
-		status, msg, cause = describe(a.Err)
-		m = Message{Head: []byte(msg), Payload: []byte(cause)}
+		return describe(a.Err)
 	}
-	return status, m
+	return 0, m
 }
 
 // unpackAnswer decodes an answer from the status and head of a frame.
@@ -209,14 +207,8 @@ func appendPacked(b []byte, m Message) []byte {
 // unpack is the inverse of appendPacked. Empty parts become nil.
 func unpack(b []byte) (m Message, err error) {
 	n, w := binary.Uvarint(b)
-	if w <= 0 || n > uint64(len(b)-w) {
+	if w <= 0 {
 		return m, errMalformed
 	}
-	if b = b[w:]; n > 0 {
-		m.Head = b[:n:n]
-	}
-	if len(b) > int(n) {
-		m.Payload = b[n:]
-	}
-	return m, nil
+	return splitMessage(b[w:], n)
 }

@@ -2,6 +2,8 @@ package rpc
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -19,22 +21,11 @@ var traceContext propagation.TraceContext
 // sensitive and W3C names are lower case.
 type header nats.Header
 
-func (h header) Get(key string) string {
-	if v := h[key]; len(v) > 0 {
-		return v[0]
-	}
-	return ""
-}
+func (h header) Get(key string) string { return nats.Header(h).Get(key) }
 
 func (h header) Set(key, value string) { h[key] = []string{value} }
 
-func (h header) Keys() []string {
-	keys := make([]string, 0, len(h))
-	for k := range h {
-		keys = append(keys, k)
-	}
-	return keys
-}
+func (h header) Keys() []string { return slices.Collect(maps.Keys(h)) }
 
 // recording reports whether ctx's span is recorded.
 func recording(ctx context.Context) bool { return trace.SpanFromContext(ctx).IsRecording() }

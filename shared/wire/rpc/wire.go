@@ -61,9 +61,7 @@ func parseRequest(b []byte) (budget time.Duration, m Message, err error) {
 func appendAnswer(b []byte, a Answer) []byte {
 	status, m := byte(0), a.Message
 	if a.Err != nil {
-		var msg, cause string
-		status, msg, cause = describe(a.Err)
-		m = Message{Head: []byte(msg), Payload: []byte(cause)}
+		status, m = describe(a.Err)
 	}
 	b = append(b, wireVersion, status)
 	b = append(b, a.From[:]...)
@@ -99,11 +97,14 @@ func appendMessage(b []byte, m Message) []byte {
 	return append(b, m.Payload...)
 }
 
-// parseMessage splits b without copying. Empty parts become nil.
-func parseMessage(b []byte) (m Message, err error) {
-	n := binary.BigEndian.Uint32(b)
-	b = b[4:]
-	if uint64(n) > uint64(len(b)) {
+// parseMessage is the inverse of appendMessage.
+func parseMessage(b []byte) (Message, error) {
+	return splitMessage(b[4:], uint64(binary.BigEndian.Uint32(b)))
+}
+
+// splitMessage splits b after a head of n bytes, without copying. Empty parts become nil.
+func splitMessage(b []byte, n uint64) (m Message, err error) {
+	if n > uint64(len(b)) {
 		return Message{}, errMalformed
 	}
 	if n > 0 {
@@ -119,8 +120,7 @@ func parseMessage(b []byte) (m Message, err error) {
 // asFault gives a handler's error a kind. A bare context error means that the
 // handler was stopped half way: what it did is not known.
 func asFault(err error) *fault.Error {
-	var e *fault.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*fault.Error](err); ok {
 		return e
 	}
 	kind := fault.KindOf(err)
@@ -131,13 +131,13 @@ func asFault(err error) *fault.Error {
 }
 
 // describe is the wire form of err.
-func describe(err error) (status byte, msg, cause string) {
-	e := asFault(err)
+func describe(err error) (status byte, m Message) {
+	e, cause := asFault(err), ""
 	if e.Err != nil {
 		cause = e.Err.Error()
 	}
 	const most = 4 << 10 // of a text that only people read
-	return byte(e.Kind) + 1, e.Msg[:min(len(e.Msg), most)], cause[:min(len(cause), most)]
+	return byte(e.Kind) + 1, Message{Head: []byte(e.Msg[:min(len(e.Msg), most)]), Payload: []byte(cause[:min(len(cause), most)])}
 }
 
 // Messages are put together in pooled buffers, small and large ones apart, so

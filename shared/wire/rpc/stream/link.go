@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
@@ -120,11 +121,7 @@ func (l *links) linkTo(addr netip.Addr) *link {
 	defer l.mu.Unlock()
 	to := l.to[addr]
 	if to == nil {
-		for a, other := range l.to {
-			if other.expired() {
-				delete(l.to, a)
-			}
-		}
+		maps.DeleteFunc(l.to, func(_ netip.Addr, other *link) bool { return other.expired() })
 		to = &link{flows: make(map[*net.TCPConn]*flow)}
 		l.to[addr] = to
 	}

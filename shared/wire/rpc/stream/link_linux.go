@@ -10,13 +10,8 @@ import (
 
 // readTCPStats reads TCP_INFO. ok is false if the connection is closed.
 func readTCPStats(c *net.TCPConn) (s tcpStats, ok bool) {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return s, false
-	}
-	var info *unix.TCPInfo
-	err = raw.Control(func(fd uintptr) { info, _ = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })
-	if err != nil || info == nil {
+	info := tcpInfo(c)
+	if info == nil {
 		return s, false
 	}
 	return tcpStats{

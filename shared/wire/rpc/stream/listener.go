@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -134,11 +135,7 @@ func (l *Listener) Invite(serve func(*Conn)) (Invitation, error) {
 	if l.closed {
 		return Invitation{}, errors.New("the listener is closed")
 	}
-	for id, g := range l.invitees {
-		if now.After(g.until) {
-			delete(l.invitees, id)
-		}
-	}
+	maps.DeleteFunc(l.invitees, func(_ string, g *invitee) bool { return now.After(g.until) })
 	l.invitees[string(v.ID)] = &invitee{secret: v.Secret, until: now.Add(invitationLifetime), serve: serve}
 	return v, nil
 }
