@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -28,14 +30,7 @@ func SaveMemory(ctx context.Context) {
 	go func() {
 		defer time.AfterFunc(startupTime, releaseBinaryPages).Stop() // even if the process never becomes idle
 		allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
-		tick := time.NewTicker(idleCheckInterval)
-		defer tick.Stop()
-		for r := (idleDetector{worked: true}); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
+		for r := (idleDetector{worked: true}); patience.Sleep(ctx, idleCheckInterval) == nil; {
 			if metrics.Read(allocated); r.becameIdle(allocated[0].Value.Uint64()) {
 				runtime.GC() // pools keep their buffers through one collection
 				debug.FreeOSMemory()

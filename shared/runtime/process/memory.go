@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -37,16 +39,9 @@ func LimitMemory(ctx context.Context, most int64) {
 	go func() {
 		defer limited.Store(false)
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		tick := time.NewTicker(limitInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-				metrics.Read(live)
-				debug.SetMemoryLimit(memoryLimit(available, most, int64(live[0].Value.Uint64())))
-			}
+		for patience.Sleep(ctx, limitInterval) == nil {
+			metrics.Read(live)
+			debug.SetMemoryLimit(memoryLimit(available, most, int64(live[0].Value.Uint64())))
 		}
 	}()
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -116,14 +118,7 @@ func (h *home) goHome(ctx context.Context, nc *nats.Conn, x *mux) {
 	if len(h.order) < 2 {
 		return
 	}
-	tick := time.NewTicker(h.every)
-	defer tick.Stop()
-	for found := 0; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for found := 0; patience.Sleep(ctx, h.every) == nil; {
 		if !h.away(nc) || serverID(ctx, nil, h.order[0]) == "" {
 			found = 0
 			continue
@@ -141,12 +136,8 @@ func (h *home) move(ctx context.Context, nc *nats.Conn, x *mux) {
 	defer cancel()
 	x.hold()
 	defer x.release()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
 	for !x.idle() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if patience.Sleep(ctx, time.Millisecond) != nil {
 			return
 		}
 	}

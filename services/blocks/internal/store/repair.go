@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // wanted is the queue of blocks to be resynchronised, which the index keeps.
@@ -80,18 +81,12 @@ func (s *Store) Fetch(ctx context.Context, epoch uint64, owner blockapi.Owner, h
 func (s *Store) Written(v object.VersionID) bool { return s.gc.activity.beingWritten(v, s.now()) }
 
 func (s *Store) wakeUp() {
-	select {
-	case s.wanted.wake <- struct{}{}:
-	default:
-	}
+	patience.Wake(s.wanted.wake)
 }
 
 // Missed implements blockapi.Node.
 func (s *Store) Missed(context.Context) {
-	select {
-	case s.wanted.missed <- struct{}{}:
-	default:
-	}
+	patience.Wake(s.wanted.missed)
 }
 
 // MissedSome has a token when others have said so since the last was taken.
