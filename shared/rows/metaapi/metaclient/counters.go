@@ -85,8 +85,7 @@ func (p *placement) addUp(found []*nodeCounters) (sum metaapi.Counters, err erro
 		own := make([]metaapi.Counters, len(most))
 		for _, pc := range n.sums {
 			if from, to := p.ring.Named(pc.Partition); int(to) <= len(p.slots) && p.ring.Holds(from, n.node) {
-				c := &own[from/width]
-				c.Count, c.Bytes = c.Count+pc.Count, c.Bytes+pc.Bytes
+				own[from/width] = own[from/width].Plus(pc.Counters)
 			}
 		}
 		for part, c := range own {
@@ -95,8 +94,7 @@ func (p *placement) addUp(found []*nodeCounters) (sum metaapi.Counters, err erro
 		}
 	}
 	for _, m := range most {
-		sum.Count += m.Count
-		sum.Bytes += m.Bytes
+		sum = sum.Plus(m)
 	}
 	return sum, nil
 }
@@ -115,10 +113,5 @@ func (p *placement) holdsAny(from, to layout.Partition, n object.NodeID) bool {
 // sameReplicas reports whether all partitions in [from, to) have the same replicas, in the old
 // replica set during a layout change.
 func (p *placement) sameReplicas(from, to layout.Partition) bool {
-	for part := from + 1; part < to; part++ {
-		if !slices.Equal(p.ring.Assign[part], p.ring.Assign[from]) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(p.ring.Assign[from:to], func(set []uint16) bool { return !slices.Equal(set, p.ring.Assign[from]) })
 }

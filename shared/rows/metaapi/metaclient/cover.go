@@ -67,12 +67,7 @@ func together[T any](all []T, f func(i int, of T) error) error {
 		running.Go(func() { errs[i] = f(i, of) })
 	}
 	running.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 // askNodes calls f with nodes that cover the partitions that parts names (see
@@ -103,9 +98,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 		}
 		if ctx.Err() != nil {
 			err := cmp.Or(caller.Err(), context.DeadlineExceeded)
-			if last == nil {
-				last = err
-			}
+			last = cmp.Or(last, err)
 			return failednodes.Wrap(fault.Wrap(fault.KindOf(err), last, "the metadata nodes did not answer in time"), slices.Collect(maps.Keys(failed))...)
 		}
 		p := c.place()
@@ -119,9 +112,7 @@ func (c *Client) askNodes(ctx context.Context, parts func(*placement) []layout.P
 			if k := fault.KindOf(last); last != nil && failure(last) == register.Refusing {
 				return failednodes.Wrap(fault.Wrap(k, last, "too few metadata nodes accepted the request"), slices.Collect(maps.Keys(failed))...)
 			}
-			if last == nil {
-				last = err
-			}
+			last = cmp.Or(last, err)
 			clear(lost)
 			_ = patience.Sleep(ctx, coverPause) // the next step looks at the context
 			continue
@@ -175,9 +166,7 @@ func (c *Client) covering(p *placement, parts []layout.Partition, lost map[objec
 		return last.nodes, nil
 	}
 	w := wish{near: p.near, down: c.down(), slow: c.latencies.ranks()}
-	for n := range lost {
-		w.down[n] = true
-	}
+	maps.Copy(w.down, lost)
 	nodes, err := coverFor(p.ring, parts, w, one)
 	if err != nil {
 		w.down = lost

@@ -1,7 +1,9 @@
 package metaclient
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math/bits"
 	"slices"
 	"sync"
@@ -87,10 +89,7 @@ func (p *latencyTracker) record(n object.NodeID, took time.Duration) {
 func (p *latencyTracker) delay() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.hedgeDelay == 0 {
-		return initialHedgeDelay
-	}
-	return p.hedgeDelay
+	return cmp.Or(p.hedgeDelay, initialHedgeDelay)
 }
 
 // allowHedge reports whether the budget allows a hedged request now, and deducts the request from
@@ -200,9 +199,7 @@ func (q *hedgedQuery[R]) hedges(late map[object.NodeID]bool, came []R) (others [
 		heard = append(heard, q.node(r))
 	}
 	down := q.c.down()
-	for n := range late {
-		down[n] = true
-	}
+	maps.Copy(down, late)
 	nodes, err := coverFor(q.p.ring, q.parts(q.p), wish{near: q.p.near, down: down, slow: q.c.latencies.ranks()}, q.one, heard...)
 	if err != nil {
 		return nil

@@ -28,10 +28,7 @@ func (c *Client) Index(ctx context.Context, r metaapi.IndexRange) (page metaapi.
 	}
 	err = c.askNodes(ctx, (*placement).all, one, &a, func(ctx context.Context, p *placement, nodes []object.NodeID) error {
 		m := indexMerge{c: c, p: p, r: &r, one: one, admitted: a.revision}
-		for _, n := range nodes {
-			m.runs = append(m.runs, &indexRun{node: n, from: low, until: high})
-		}
-		page, err = m.page(ctx)
+		page, err = m.page(ctx, nodes, low, high)
 		return err
 	})
 	if out := staleReadOutage(ctx, err); out != nil {
@@ -44,10 +41,7 @@ func (c *Client) Index(ctx context.Context, r metaapi.IndexRange) (page metaapi.
 func (c *Client) indexAtHand(ctx context.Context, r *metaapi.IndexRange, low, high string, out *outage.Outage) (page metaapi.IndexPage, err error) {
 	err = c.askReachable(ctx, (*placement).all, out, func(ctx context.Context, p *placement, nodes []object.NodeID, a *admitted, partial bool) error {
 		m := indexMerge{c: c, p: p, r: r, stale: true, admitted: a.revision}
-		for _, n := range nodes {
-			m.runs = append(m.runs, &indexRun{node: n, from: low, until: high})
-		}
-		if page, err = m.page(ctx); err == nil && partial {
+		if page, err = m.page(ctx, nodes, low, high); err == nil && partial {
 			page.More, err = true, partialPageError(len(page.Entries), out)
 		}
 		return err
@@ -74,8 +68,11 @@ type indexRun struct {
 	exhausted   bool
 }
 
-// page takes the first Key of all runs, again and again.
-func (m *indexMerge) page(ctx context.Context) (page metaapi.IndexPage, err error) {
+// page merges the indexes of the given nodes in the key range [low, high) into one page.
+func (m *indexMerge) page(ctx context.Context, nodes []object.NodeID, low, high string) (page metaapi.IndexPage, err error) {
+	for _, n := range nodes {
+		m.runs = append(m.runs, &indexRun{node: n, from: low, until: high})
+	}
 	for {
 		if err := m.fill(ctx); err != nil {
 			return metaapi.IndexPage{}, err

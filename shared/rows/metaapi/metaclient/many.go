@@ -118,10 +118,8 @@ func (c *Client) runMany(ctx context.Context, ops []*operation) {
 	var running sync.WaitGroup
 	room := make(chan struct{}, manyAtOnce)
 	for _, group := range groups {
-		for len(group) > 0 {
-			n := min(len(group), metaapi.MaxBatchRows)
-			b := &batch{Client: c, slot: group[0].slot, ops: group[:n]}
-			group = group[n:]
+		for chunk := range slices.Chunk(group, metaapi.MaxBatchRows) {
+			b := &batch{Client: c, slot: chunk[0].slot, ops: chunk}
 			room <- struct{}{}
 			running.Go(func() {
 				defer func() { <-room }()

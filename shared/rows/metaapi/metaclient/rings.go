@@ -177,11 +177,4 @@ func (s *slot) set(n object.NodeID) register.Set {
 }
 
 // index is the number of member n, or -1.
-func (s *slot) index(n object.NodeID) int {
-	for i, m := range s.target.Nodes {
-		if m == n {
-			return i
-		}
-	}
-	return -1
-}
+func (s *slot) index(n object.NodeID) int { return slices.Index(s.target.Nodes, n) }

@@ -122,9 +122,7 @@ func (m *merge) begin(ctx context.Context) error {
 			return nil
 		}
 		if grace == nil && m.enough(heard) {
-			timer := time.NewTimer(max(sinceGrace, time.Since(began)/2))
-			defer timer.Stop()
-			grace = timer.C
+			grace = time.After(max(sinceGrace, time.Since(began)/2))
 		}
 	}
 	if !m.enough(heard) {

@@ -1,6 +1,7 @@
 package metaclient
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -94,10 +95,7 @@ func (c *Client) ping(ctx context.Context, n object.NodeID) (err error) {
 		}
 		return true
 	})
-	if gone != nil {
-		return gone
-	}
-	return err
+	return cmp.Or(gone, err)
 }
 
 // silent returns the replicas of a partition that are unreachable during an outage.
