@@ -21,17 +21,11 @@ func (l *Log) Export(info Info, dir string) error {
 		return err
 	}
 	to := filepath.Join(dir, info.ID.name())
-	err = errNotLinked
-	if !info.Busy {
-		err = os.Link(s.path, to)
-	}
-	if err != nil {
+	if info.Busy || os.Link(s.path, to) != nil {
 		err = copyTo(to, io.NewSectionReader(s.f, 0, info.End))
 	}
 	return errors.Join(fault.Wrap(fault.StorageFull, err, "export %s", s.path), s.release())
 }
-
-var errNotLinked = errors.New("not linked")
 
 // copyTo makes a durable file of what r reads.
 func copyTo(path string, r io.Reader) error {

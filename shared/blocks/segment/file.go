@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -206,9 +207,7 @@ func (s *file) broken() error {
 func (s *file) spoil(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failed == nil {
-		s.failed = err
-	}
+	s.failed = cmp.Or(s.failed, err)
 }
 
 // osFile is a file of the operating system. Unless told to keep it, what it has

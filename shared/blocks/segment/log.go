@@ -80,9 +80,7 @@ func (o Options) withDefaults() Options {
 		o.OnSync = func(time.Duration) {}
 	}
 	o.ZeroAhead = min(o.ZeroAhead, int64(len(zeros)))
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.SyncDir == nil {
 		o.SyncDir = atomicfile.Sync
 	}
@@ -202,10 +200,7 @@ func (l *Log) load(id ID, durable int64, last bool) error {
 	if err != nil {
 		return fault.Wrap(fault.Denied, err, "open %s", path)
 	}
-	s := l.newFile(id, path, f)
-	s.written.Store(size)
-	s.holes.Store(max(size-held, 0))
-	s.durable = size
+	s := l.newFile(id, path, f, size, held)
 	head := make([]byte, min(size, fileHeader))
 	if _, err = f.ReadAt(head, 0); err == nil {
 		err = parseFileHeader(id, head)
@@ -498,14 +493,15 @@ func (l *Log) create(id ID) (*file, error) {
 	if err != nil {
 		return nil, errors.Join(fault.Wrap(fault.StorageFull, err, "begin %s", path), f.Close(), os.Remove(path))
 	}
-	s := l.newFile(id, path, f)
-	s.durable = fileHeader
-	s.written.Store(fileHeader)
-	return s, nil
+	return l.newFile(id, path, f, fileHeader, fileHeader), nil
 }
 
-func (l *Log) newFile(id ID, path string, f File) *file {
+// newFile wraps a durable file of the given size, of which held bytes are allocated on disk.
+func (l *Log) newFile(id ID, path string, f File, size, held int64) *file {
 	s := &file{id: id, path: path, f: f, padded: l.opts.ZeroAhead > 0, observe: l.opts.OnSync, vitals: &l.vitals}
+	s.durable = size
+	s.written.Store(size)
+	s.holes.Store(max(size-held, 0))
 	s.users.Store(1)
 	return s
 }

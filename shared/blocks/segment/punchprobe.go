@@ -28,7 +28,7 @@ func probeHolePunching(dir string) (works bool, err error) {
 		return false, nil
 	}
 	yes, no := 0, 0
-	for range trials {
+	for yes <= trials/2 && no <= trials/2 {
 		freed, err := punchTrial(dir)
 		if err != nil {
 			return false, err
@@ -37,9 +37,6 @@ func probeHolePunching(dir string) (works bool, err error) {
 			yes++
 		} else {
 			no++
-		}
-		if yes > trials/2 || no > trials/2 {
-			break
 		}
 	}
 	return yes > no, nil

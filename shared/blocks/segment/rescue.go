@@ -177,10 +177,7 @@ func (l *Log) restoreFile(s *file) error {
 	if err != nil {
 		return err
 	}
-	saved := l.newFile(s.id, s.path, f)
-	saved.written.Store(size)
-	saved.holes.Store(max(size-held, 0))
-	saved.durable = size
+	saved := l.newFile(s.id, s.path, f, size, held)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.files[s.id] != s { // the log has meanwhile removed the segment because it was empty
