@@ -93,3 +93,11 @@ func (d *decoder) finish() error {
 	}
 	return d.err
 }
+
+// bitIf returns bit if on is true, and 0 otherwise.
+func bitIf(on bool, bit byte) byte {
+	if on {
+		return bit
+	}
+	return 0
+}

@@ -236,14 +236,7 @@ func appendPages(b []byte, all []PageRef) []byte {
 		for _, n := range [...]uint64{uint64(p.Count), uint64(p.Bytes), p.Newest, p.Oldest} {
 			b = binary.AppendUvarint(b, n)
 		}
-		var has byte
-		if p.Null {
-			has |= hasNull
-		}
-		if p.UUIDs {
-			has |= hasUUIDs
-		}
-		b = append(b, has)
+		b = append(b, bitIf(p.Null, hasNull)|bitIf(p.UUIDs, hasUUIDs))
 	}
 	return b
 }

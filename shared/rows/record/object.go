@@ -96,15 +96,8 @@ type ObjectHead struct {
 func (h ObjectHead) Append(b []byte) []byte { return h.appendFields(append(b, format)) }
 
 func (h *ObjectHead) appendFields(b []byte) []byte {
-	var flags byte
-	for _, f := range [...]struct {
-		on  bool
-		bit byte
-	}{{h.Blocks, flagBlocks}, {h.Manifests, flagManifests}, {h.Composite, flagComposite}, {h.Seal != SealID{}, flagSealed}} {
-		if f.on {
-			flags |= f.bit
-		}
-	}
+	flags := bitIf(h.Blocks, flagBlocks) | bitIf(h.Manifests, flagManifests) |
+		bitIf(h.Composite, flagComposite) | bitIf(h.Seal != SealID{}, flagSealed)
 	b = append(b, flags, byte(h.Checksum))
 	b = append(b, h.Version[:]...)
 	b = append(b, h.MD5[:]...)
@@ -470,11 +463,7 @@ func (o ObjectBody) Append(b []byte, a Algorithm) []byte {
 		b = o.Manifest.append(b)
 	case InParts:
 		b = binary.AppendUvarint(b, uint64(len(o.Parts)))
-		if len(o.Parts) > 0 && o.Parts[0].Checksum != nil {
-			b = append(b, flagPartSummed)
-		} else {
-			b = append(b, 0)
-		}
+		b = append(b, bitIf(len(o.Parts) > 0 && o.Parts[0].Checksum != nil, flagPartSummed))
 		last := 0
 		for _, p := range o.Parts {
 			b = binary.AppendUvarint(b, uint64(p.Number-last))

@@ -25,11 +25,7 @@ func (h UploadHead) Completing() bool { return !h.CompletingUntil.IsZero() }
 
 // Append encodes h.
 func (h UploadHead) Append(b []byte) []byte {
-	var flags byte
-	if h.FullObject {
-		flags = flagFull
-	}
-	b = append(b, format, flags, byte(h.Checksum))
+	b = append(b, format, bitIf(h.FullObject, flagFull), byte(h.Checksum))
 	b = binary.AppendUvarint(b, uint64(h.Started.UnixMilli()))
 	until := uint64(0)
 	if h.Completing() {
@@ -90,11 +86,7 @@ type PartHead struct {
 
 // Append encodes h.
 func (h PartHead) Append(b []byte) []byte {
-	var flags byte
-	if h.Blocks {
-		flags = flagBlocks
-	}
-	b = append(b, format, flags)
+	b = append(b, format, bitIf(h.Blocks, flagBlocks))
 	b = append(b, h.MD5[:]...)
 	b = h.Manifest.append(b)
 	b = binary.AppendUvarint(b, uint64(h.Modified.UnixMilli()))

@@ -155,19 +155,10 @@ const (
 )
 
 // more returns the second flag byte of the encoded Attributes.
-func (a *Attributes) more() (more byte) {
-	for _, s := range [...]struct {
-		on  bool
-		bit byte
-	}{
-		{a.Hold == Lifted, isLifted}, {a.Replica, isReplica}, {a.Given.Serial != 0, hasGivenID},
-		{a.Given.IsUUID(), hasUUID}, {a.Changed != Stamps{}, hasStamps}, {a.Arrived != 0, hasArrival},
-	} {
-		if s.on {
-			more |= s.bit
-		}
-	}
-	return more
+func (a *Attributes) more() byte {
+	return bitIf(a.Hold == Lifted, isLifted) | bitIf(a.Replica, isReplica) |
+		bitIf(a.Given.Serial != 0, hasGivenID) | bitIf(a.Given.IsUUID(), hasUUID) |
+		bitIf(a.Changed != Stamps{}, hasStamps) | bitIf(a.Arrived != 0, hasArrival)
 }
 
 // appendVersion encodes h with its Attributes.
@@ -181,19 +172,10 @@ func (d *decoder) version() ObjectHead {
 }
 
 func (a *Attributes) append(b []byte) []byte {
-	var state byte
 	more := a.more()
-	for _, s := range [...]struct {
-		on  bool
-		bit byte
-	}{
-		{a.Named, hasName}, {a.Marker, isMarker}, {a.Apart, isApart}, {a.Hold == Held, isHeld},
-		{a.Retention.Mode != Unlocked, isRetained}, {a.Tags != "", isTagged}, {a.Readers != Entitled, isShared}, {more != 0, hasMore},
-	} {
-		if s.on {
-			state |= s.bit
-		}
-	}
+	state := bitIf(a.Named, hasName) | bitIf(a.Marker, isMarker) | bitIf(a.Apart, isApart) |
+		bitIf(a.Hold == Held, isHeld) | bitIf(a.Retention.Mode != Unlocked, isRetained) |
+		bitIf(a.Tags != "", isTagged) | bitIf(a.Readers != Entitled, isShared) | bitIf(more != 0, hasMore)
 	b = binary.AppendUvarint(append(b, state), a.Serial)
 	if state&isRetained != 0 {
 		b = binary.AppendUvarint(append(b, byte(a.Retention.Mode)), uint64(a.Retention.Until.UnixMilli()))
