@@ -28,9 +28,7 @@ const copyVersion = 1
 func EncodeCopy(c *Copy) []byte {
 	b := []byte{copyVersion}
 	b = binary.BigEndian.AppendUint64(b, c.Epoch)
-	for _, n := range [...]int64{c.Rows, c.Bytes, c.Expected} {
-		b = binary.BigEndian.AppendUint64(b, uint64(n))
-	}
+	b = appendWords(b, c.Rows, c.Bytes, c.Expected)
 	for _, parts := range [...][]layout.Partition{c.Done, c.Running} {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(parts)))
 		for _, p := range parts {

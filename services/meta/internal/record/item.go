@@ -30,22 +30,13 @@ func ParseItemsKey(key []byte) (t metaapi.Table, b object.BucketID, name string,
 
 // EncodeItems is the value of an ItemsKey.
 func EncodeItems(c metaapi.ItemCounters) []byte {
-	b := make([]byte, 0, 32)
-	for _, n := range [...]int64{c.Entries, c.Conflicts, c.Values, c.Bytes} {
-		b = binary.BigEndian.AppendUint64(b, uint64(n))
-	}
-	return b
+	return appendWords(make([]byte, 0, 32), c.Entries, c.Conflicts, c.Values, c.Bytes)
 }
 
 // DecodeItems reads the value of an ItemsKey.
 func DecodeItems(b []byte) (c metaapi.ItemCounters, err error) {
-	if len(b) != 32 {
-		return c, corrupt("index of %d bytes", len(b))
-	}
-	for i, into := range [...]*int64{&c.Entries, &c.Conflicts, &c.Values, &c.Bytes} {
-		*into = int64(binary.BigEndian.Uint64(b[8*i:]))
-	}
-	return c, nil
+	err = decodeWords(b, "index", &c.Entries, &c.Conflicts, &c.Values, &c.Bytes)
+	return c, err
 }
 
 // NumberKey is where the number of the last change is kept.
@@ -55,11 +46,9 @@ func NumberKey() []byte { return []byte{tagNumber} }
 func EncodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 // DecodeNumber reads the value of a NumberKey.
-func DecodeNumber(b []byte) (uint64, error) {
-	if len(b) != 8 {
-		return 0, corrupt("number of a change of %d bytes", len(b))
-	}
-	return binary.BigEndian.Uint64(b), nil
+func DecodeNumber(b []byte) (n uint64, err error) {
+	err = decodeWords(b, "number of a change", &n)
+	return n, err
 }
 
 // ChangeKey lists a row under the number of its last change, with its Sub as the

@@ -166,9 +166,7 @@ const (
 // EncodeIndexState encodes the value stored under IndexStateKey.
 func EncodeIndexState(r *IndexState) []byte {
 	b := append(make([]byte, 0, indexStateBytes+len(r.Cursor)), indexStateVersion, byte(r.Phase))
-	for _, n := range [...]uint64{r.Number, r.Sheet, r.Changes, r.Maintainer} {
-		b = binary.BigEndian.AppendUint64(b, n)
-	}
+	b = appendWords(b, r.Number, r.Sheet, r.Changes, r.Maintainer)
 	return append(b, r.Cursor...)
 }
 

@@ -22,9 +22,7 @@ const repairBytes = len(object.NodeID{}) + len(metaapi.Slices{})*8
 // EncodeRepair is the value of a RepairKey.
 func EncodeRepair(m RepairMark) []byte {
 	b := append(make([]byte, 0, repairBytes+len(m.After)), m.Peer[:]...)
-	for _, w := range m.Slices {
-		b = binary.BigEndian.AppendUint64(b, w)
-	}
+	b = appendWords(b, m.Slices[:]...)
 	return append(b, m.After...)
 }
 

@@ -296,8 +296,6 @@ func (d *decoder) place() (l segment.Location) {
 	l.Segment = segment.ID(d.length(math.MaxInt))
 	l.Offset = int64(d.length(math.MaxInt))
 	l.StoredBytes = int64(d.length(segment.MaxDataBytes))
-	if b := d.bytes(8); b != nil {
-		l.Checksum = binary.BigEndian.Uint64(b)
-	}
+	l.Checksum = d.uint64()
 	return l
 }

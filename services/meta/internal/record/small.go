@@ -27,27 +27,20 @@ func DecodeTag(b []byte) (register.Tag, error) {
 func EncodeEpoch(e uint64) []byte { return binary.BigEndian.AppendUint64(nil, e) }
 
 // DecodeEpoch reads the value of an EpochKey.
-func DecodeEpoch(b []byte) (uint64, error) {
-	if len(b) != 8 {
-		return 0, corrupt("epoch of %d bytes", len(b))
-	}
-	return binary.BigEndian.Uint64(b), nil
+func DecodeEpoch(b []byte) (e uint64, err error) {
+	err = decodeWords(b, "epoch", &e)
+	return e, err
 }
 
 // EncodeCounters is the value of a CounterKey.
 func EncodeCounters(c metaapi.Counters) []byte {
-	b := binary.BigEndian.AppendUint64(nil, uint64(c.Count))
-	return binary.BigEndian.AppendUint64(b, uint64(c.Bytes))
+	return appendWords(make([]byte, 0, 16), c.Count, c.Bytes)
 }
 
 // DecodeCounters reads the value of a CounterKey.
 func DecodeCounters(b []byte) (c metaapi.Counters, err error) {
-	if len(b) != 16 {
-		return c, corrupt("counters of %d bytes", len(b))
-	}
-	c.Count = int64(binary.BigEndian.Uint64(b))
-	c.Bytes = int64(binary.BigEndian.Uint64(b[8:]))
-	return c, nil
+	err = decodeWords(b, "counters", &c.Count, &c.Bytes)
+	return c, err
 }
 
 // Usage is what the rows of a store have in one segment of the log of bodies.
@@ -61,20 +54,13 @@ type Usage struct {
 
 // EncodeUsage is the value of a UsageKey.
 func EncodeUsage(u Usage) []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, 24), uint64(u.LiveBytes))
-	b = binary.BigEndian.AppendUint64(b, uint64(u.LiveBodies))
-	return binary.BigEndian.AppendUint64(b, uint64(u.End))
+	return appendWords(make([]byte, 0, 24), u.LiveBytes, u.LiveBodies, u.End)
 }
 
 // DecodeUsage reads the value of a UsageKey.
 func DecodeUsage(b []byte) (u Usage, err error) {
-	if len(b) != 24 {
-		return u, corrupt("usage of %d bytes", len(b))
-	}
-	u.LiveBytes = int64(binary.BigEndian.Uint64(b))
-	u.LiveBodies = int64(binary.BigEndian.Uint64(b[8:]))
-	u.End = int64(binary.BigEndian.Uint64(b[16:]))
-	return u, nil
+	err = decodeWords(b, "usage", &u.LiveBytes, &u.LiveBodies, &u.End)
+	return u, err
 }
 
 // Position is a place in the journal: the end of one of its records. The zero
@@ -89,9 +75,7 @@ type Position struct {
 
 // EncodePosition is the value of an AppliedKey and a DurableKey.
 func EncodePosition(p Position) []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, 24), p.Seq)
-	b = binary.BigEndian.AppendUint64(b, uint64(p.Segment))
-	return binary.BigEndian.AppendUint64(b, uint64(p.End))
+	return appendWords(make([]byte, 0, 24), p.Seq, uint64(p.Segment), uint64(p.End))
 }
 
 // DecodePosition reads the value of an AppliedKey or a DurableKey.
@@ -129,17 +113,30 @@ func DigestOf(row []byte, tag register.Tag) Digest {
 
 // EncodeDigest is the value of a DigestKey.
 func EncodeDigest(d Digest) []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, 24), d.Sum[0])
-	b = binary.BigEndian.AppendUint64(b, d.Sum[1])
-	return binary.BigEndian.AppendUint64(b, d.Rows)
+	return appendWords(make([]byte, 0, 24), d.Sum[0], d.Sum[1], d.Rows)
 }
 
 // DecodeDigest reads the value of a DigestKey.
 func DecodeDigest(b []byte) (d Digest, err error) {
-	if len(b) != 24 {
-		return d, corrupt("digest of %d bytes", len(b))
+	err = decodeWords(b, "digest", &d.Sum[0], &d.Sum[1], &d.Rows)
+	return d, err
+}
+
+// appendWords appends big-endian 64-bit integers.
+func appendWords[T int64 | uint64](b []byte, words ...T) []byte {
+	for _, w := range words {
+		b = binary.BigEndian.AppendUint64(b, uint64(w))
 	}
-	d.Sum[0], d.Sum[1] = binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])
-	d.Rows = binary.BigEndian.Uint64(b[16:])
-	return d, nil
+	return b
+}
+
+// decodeWords is the inverse of appendWords. If b has another length, the named record is corrupt.
+func decodeWords[T int64 | uint64](b []byte, name string, words ...*T) error {
+	if len(b) != 8*len(words) {
+		return corrupt("%s of %d bytes", name, len(b))
+	}
+	for i, w := range words {
+		*w = T(binary.BigEndian.Uint64(b[8*i:]))
+	}
+	return nil
 }
