@@ -38,17 +38,7 @@ func (w *Worker) Failures(after object.Hash, limit int) ([]Failure, error) {
 
 // Retry makes failures due at once; without hashes all of them. It returns how
 // many there were.
-func (w *Worker) Retry(ctx context.Context, hashes ...object.Hash) (int, error) {
-	return w.each(ctx, hashes, func(e index.Wanted) error { return w.Store.Retry(ctx, []index.Wanted{e}) })
-}
-
-// Purge takes failures off the queue; without hashes all of them. The
-// comparison of replicas queues again what is still missing.
-func (w *Worker) Purge(ctx context.Context, hashes ...object.Hash) (int, error) {
-	return w.each(ctx, hashes, func(e index.Wanted) error { return w.Store.Settle(ctx, e) })
-}
-
-func (w *Worker) each(ctx context.Context, hashes []object.Hash, do func(index.Wanted) error) (n int, err error) {
+func (w *Worker) Retry(ctx context.Context, hashes ...object.Hash) (n int, err error) {
 	chosen := make(map[object.Hash]bool)
 	for _, h := range hashes {
 		chosen[h] = true
@@ -62,7 +52,7 @@ func (w *Worker) each(ctx context.Context, hashes []object.Hash, do func(index.W
 			if len(chosen) > 0 && !chosen[e.Hash] {
 				continue
 			}
-			if err := do(e); err != nil {
+			if err := w.Store.Retry(ctx, []index.Wanted{e}); err != nil {
 				return n, err
 			}
 			n++
