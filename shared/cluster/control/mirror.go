@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -90,9 +91,7 @@ type Mirror struct {
 // NewMirror makes a mirror. It shows an empty view until Run has caught up. Errors
 // are those of a copy that cannot be read or was kept by a later version.
 func NewMirror(nc *nats.Conn, o MirrorOptions) (*Mirror, error) {
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	m := &Mirror{nc: nc, log: o.Log, borrow: o.Borrow, replicate: o.Replicate, poke: make(chan struct{}, 1), doubt: make(chan struct{}, 1), synced: make(chan struct{})}
 	m.lastResult.Store(&pollResult{next: make(chan struct{})})
 	m.view.Store(emptyView())

@@ -5,6 +5,7 @@
 package nodeapi
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -231,10 +232,7 @@ func List(ctx context.Context, nc *nats.Conn, silence time.Duration) (nodes []No
 		return ok
 	})
 	slices.SortFunc(nodes, func(a, b Node) int {
-		if c := strings.Compare(a.Service, b.Service); c != 0 {
-			return c
-		}
-		return strings.Compare(a.ID.String(), b.ID.String())
+		return cmp.Or(strings.Compare(a.Service, b.Service), strings.Compare(a.ID.String(), b.ID.String()))
 	})
 	return nodes, slowest, err
 }
@@ -294,12 +292,11 @@ func collect(ctx context.Context, answers <-chan *nats.Msg, silence time.Duratio
 	// The first answer may take the whole window; then silence means the end.
 	end := time.NewTimer(Window)
 	defer end.Stop()
-	for waiting, taken := true, 0; waiting && taken < mostNodes; {
+	for taken := 0; taken < mostNodes; {
 		select {
 		case m := <-answers:
 			if len(m.Data) == 0 {
-				waiting = false // no responders
-				break
+				return slowest // no responders
 			}
 			if take(m.Data) {
 				taken++
@@ -307,9 +304,9 @@ func collect(ctx context.Context, answers <-chan *nats.Msg, silence time.Duratio
 			}
 			end.Reset(silence)
 		case <-end.C:
-			waiting = false
+			return slowest
 		case <-ctx.Done():
-			waiting = false
+			return slowest
 		}
 	}
 	return slowest

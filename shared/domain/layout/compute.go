@@ -99,9 +99,7 @@ func usable(in *Input) ([]Node, error) {
 	if len(nodes) < in.ReplicationFactor {
 		return nil, fault.New(fault.Invalid, "layout: %d nodes with capacity are too few for %d copies", len(nodes), in.ReplicationFactor)
 	}
-	if in.ZoneRedundancy == 0 {
-		in.ZoneRedundancy = min(in.ReplicationFactor, len(zones))
-	}
+	in.ZoneRedundancy = cmp.Or(in.ZoneRedundancy, min(in.ReplicationFactor, len(zones)))
 	if in.ZoneRedundancy < 1 || in.ZoneRedundancy > in.ReplicationFactor {
 		return nil, fault.New(fault.Invalid, "layout: zone redundancy %d is not within 1 to the replication factor %d", in.ZoneRedundancy, in.ReplicationFactor)
 	}

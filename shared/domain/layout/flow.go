@@ -72,9 +72,8 @@ func newPlacement(in Input, nodes []Node, size int64) *placement {
 	cells := p.parts * len(p.zones)
 	p.spread, p.rest = make([]int, cells), make([]int, cells)
 	p.held, p.before = make([][]int, p.parts), heldBefore(in.Previous, nodes, p.parts)
-	for range p.parts {
-		p.spreadLeft, p.restLeft = append(p.spreadLeft, in.ZoneRedundancy), append(p.restLeft, p.mostRest)
-	}
+	p.spreadLeft = slices.Repeat([]int{in.ZoneRedundancy}, p.parts)
+	p.restLeft = slices.Repeat([]int{p.mostRest}, p.parts)
 	// Each vertex starts its search at a pseudo-random arc, with a fixed seed. With a common starting
 	// point, neighbouring partitions would all land on the same few nodes, and a lost node could be
 	// rebuilt only from those few nodes.
@@ -162,10 +161,7 @@ func (p *placement) measure() bool {
 			p.reach(p.restOf(part), 0)
 		}
 	}
-	farthest := make([]int, len(p.zones)) // an upper bound for the distances of each zone's nodes
-	for z := range farthest {
-		farthest[z] = nowhere
-	}
+	farthest := slices.Repeat([]int{nowhere}, len(p.zones)) // an upper bound for the distances of each zone's nodes
 	for len(p.queue) > 0 {
 		v := p.queue[0]
 		p.queue, p.queued[v] = p.queue[1:], false

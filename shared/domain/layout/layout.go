@@ -4,6 +4,7 @@
 package layout
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	mathbits "math/bits"
@@ -65,14 +66,7 @@ type ReplicaSet []object.NodeID
 func (s ReplicaSet) Majority() int { return len(s)/2 + 1 }
 
 // Has reports whether n is a member.
-func (s ReplicaSet) Has(n object.NodeID) bool {
-	for _, m := range s {
-		if m == n {
-			return true
-		}
-	}
-	return false
-}
+func (s ReplicaSet) Has(n object.NodeID) bool { return slices.Contains(s, n) }
 
 // Ring is the assignment of one service's partitions to its nodes, in one
 // epoch. It is immutable once published.
@@ -235,12 +229,7 @@ func (r *Ring) Without(gone []object.NodeID) *Ring {
 }
 
 // BornBits is the number of bits that the ring was born with.
-func (r *Ring) BornBits() uint8 {
-	if r.Born == 0 {
-		return r.Bits
-	}
-	return r.Born
-}
+func (r *Ring) BornBits() uint8 { return cmp.Or(r.Born, r.Bits) }
 
 // Name is the name of a partition of the ring.
 func (r *Ring) Name(p Partition) Partition { return p.Name(r.Bits, r.BornBits()) }

@@ -209,9 +209,7 @@ func (r *restorer) replaceObject(saved *Saved) (Restored, error) {
 func (r *restorer) add(saved *Saved) (head record.ObjectHead, err error) {
 	head = saved.ObjectHead
 	head.Apart, head.Named = !head.Marker, head.Named || saved.Anonymous && r.Enabled
-	if head.Serial == 0 {
-		head.Serial = uint64(max(head.Modified.UnixMicro(), 1))
-	}
+	head.Serial = head.WrittenMicros()
 	if saved.Current { // before the insert, because a delete marker may be the null version
 		if err := r.undelete(head.Place()); err != nil {
 			return head, err

@@ -1,6 +1,7 @@
 package natsd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,9 +21,7 @@ type natsLog struct {
 }
 
 func newLog(out *slog.Logger) *natsLog {
-	if out == nil {
-		out = slog.Default()
-	}
+	out = cmp.Or(out, slog.Default())
 	return &natsLog{out: out.With("component", "nats"), fatal: make(chan error, 1)}
 }
 

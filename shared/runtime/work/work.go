@@ -21,6 +21,7 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -72,9 +73,7 @@ type Set struct {
 // logged and begun anew: it holds nothing that has no default. Errors: those of
 // the registry.
 func Open(o Options) (*Set, error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Set{
 		log: o.Log, memory: openMemory(o.File, o.Log), foreground: newForeground(),
 		registry: o.Registry, variables: make(map[string]Variable),

@@ -204,12 +204,10 @@ func (w *Worker) now() nodeapi.WorkerState {
 func (w *Worker) Status() nodeapi.Worker {
 	s := nodeapi.Worker{ID: w.id, Name: w.opts.Name}
 	if w.opts.Queue != nil {
-		n := w.opts.Queue()
-		s.QueueLength = &n
+		s.QueueLength = new(w.opts.Queue())
 	}
 	if w.opts.Failures != nil {
-		n := w.opts.Failures()
-		s.PersistentErrors = &n
+		s.PersistentErrors = new(w.opts.Failures())
 	}
 	if w.opts.Notes != nil {
 		s.Notes = w.opts.Notes()
@@ -226,8 +224,7 @@ func (w *Worker) Status() nodeapi.Worker {
 	}
 	if w.opts.Tranquility != "" {
 		ratio := w.set.foreground.ratio(w.tranquility)
-		n := int(math.Round(ratio))
-		s.Tranquility = &n
+		s.Tranquility = new(int(math.Round(ratio)))
 		if w.tranquility == Adaptive {
 			s.Notes = append(s.Notes, "tranquility adaptive, at present "+strconv.FormatFloat(ratio, 'f', 1, 64))
 		}

@@ -3,6 +3,7 @@
 package certificate
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -149,10 +150,7 @@ func (s *source) refresh() {
 	if now == s.of {
 		return
 	}
-	log := s.files.Log
-	if log == nil {
-		log = slog.Default()
-	}
+	log := cmp.Or(s.files.Log, slog.Default())
 	pair, err := tls.LoadX509KeyPair(s.files.Cert, s.files.Key)
 	if err != nil {
 		log.Warn("the new certificate cannot be used yet", "cert", s.files.Cert, "error", err)

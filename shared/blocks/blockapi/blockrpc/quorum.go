@@ -119,12 +119,7 @@ func (q *quorum) open() []object.NodeID {
 // hopeless reports whether refusals for good leave some set without enough.
 func (q *quorum) hopeless() bool {
 	reachable := append(q.open(), q.acked...)
-	for _, s := range q.sets {
-		if count(s, reachable) < q.need(s) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(q.sets, func(s layout.ReplicaSet) bool { return count(s, reachable) < q.need(s) })
 }
 
 // final reports whether asking the same node again soon is pointless.

@@ -159,11 +159,7 @@ func (s *Store) Contents() [][]byte {
 func (s *Store) Owners(h object.Hash) []blockapi.Owner {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var all []blockapi.Owner
-	for o := range s.owners[h] {
-		all = append(all, o)
-	}
-	return all
+	return slices.Collect(maps.Keys(s.owners[h]))
 }
 
 // Lose removes a block, as if every replica had lost it.

@@ -7,6 +7,7 @@
 package badgerkv
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -54,21 +55,13 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.MemTableBytes == 0 {
-		o.MemTableBytes = 16 << 20
-	}
-	if o.CacheBytes == 0 {
-		o.CacheBytes = 32 << 20
-	}
-	if o.ReserveBytes == 0 {
-		o.ReserveBytes = 256 << 20
-	}
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, 16<<20)
+	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
+	o.ReserveBytes = cmp.Or(o.ReserveBytes, 256<<20)
 	if o.FreeBytes == nil && is32Bit {
 		o.FreeBytes = mappableFree(mappableBytes)
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return o
 }
 

@@ -122,12 +122,7 @@ func (s *Store) hasTable(id uint64) bool {
 func (s *Store) recordLoss(path string, found ...Damage) {
 	s.damaging.Lock()
 	defer s.damaging.Unlock()
-	var all damages
-	for _, d := range s.Damage() {
-		if d.File != filepath.Base(path) {
-			all = append(all, d)
-		}
-	}
+	all := damages(slices.DeleteFunc(slices.Clone(s.Damage()), func(d Damage) bool { return d.File == filepath.Base(path) }))
 	for _, d := range found {
 		d.File, d.Found = filepath.Base(path), time.Now()
 		all = append(all, d)

@@ -48,12 +48,9 @@ func Open(dir string, opt Options) (*Store, error) {
 	if opt.Isolated && runtime.GOOS == "linux" {
 		s.isolator = &isolator{logger: logger{opt.Log}, store: s}
 	}
-	free, err := s.space.Free(opt.openBytes())
+	err := s.room(opt.openBytes())
 	if err != nil {
-		return nil, fault.Wrap(fault.StorageFull, err, "cannot determine the free space of %s", dir)
-	}
-	if need := opt.openBytes(); free < need {
-		return nil, fault.New(fault.StorageFull, "%s", freespace.Lack(dir, free, need))
+		return nil, err
 	}
 	if s.lock, err = lock(dir); err != nil {
 		return nil, err

@@ -178,11 +178,7 @@ func (v *salvage) checkTable(id uint64, m badger.TableManifest) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.gone = append(v.gone, id)
-	d := Damage{File: filepath.Base(path), From: was.From, Found: time.Now()}
-	if whole {
-		d.To = was.To
-	}
-	v.found = append(v.found, d)
+	v.found = append(v.found, Damage{File: filepath.Base(path), From: was.From, To: was.To, Found: time.Now()})
 	return nil
 }
 
