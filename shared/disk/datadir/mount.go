@@ -87,7 +87,7 @@ func recordMount(path string) { _ = writeMountRecord(path, deviceOf) }
 func writeMountRecord(path string, device func(string) (uint64, bool)) error {
 	record, path := mountRecordPath(path)
 	now := findMount(path, device)
-	if record == "" || now.mounted && within(os.TempDir(), now.at) { // a disk mounted at or above the temporary directory needs no record
+	if record == "" || now.mounted && Within(os.TempDir(), now.at) { // a disk mounted at or above the temporary directory needs no record
 		return nil
 	}
 	if old, err := os.ReadFile(record); err == nil && string(old) == now.text() {
@@ -105,7 +105,7 @@ func pruneTempRecords(dir string) {
 	all, _ := os.ReadDir(dir) // after an error there is nothing to prune
 	for _, n := range all {
 		path, err := url.PathUnescape(n.Name())
-		if err != nil || !within(path, os.TempDir()) {
+		if err != nil || !Within(path, os.TempDir()) {
 			continue
 		}
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -123,7 +123,7 @@ func mountRecordPath(path string) (record, resolved string) {
 		return "", path
 	}
 	home := StateHome()
-	if !filepath.IsAbs(home) || within(home, resolved) {
+	if !filepath.IsAbs(home) || Within(home, resolved) {
 		return "", resolved
 	}
 	drive := filepath.VolumeName(resolved) // the drive's colon is not valid in a file name on Windows
@@ -148,9 +148,10 @@ func ForgetMount(path string) error {
 	return nil
 }
 
-func within(path, dir string) bool {
+// Within reports whether path is dir or lies below it. Symbolic links are not resolved.
+func Within(path, dir string) bool {
 	rel, err := filepath.Rel(dir, path)
-	return err == nil && rel != ".." && !strings.HasPrefix(rel, ".."+string(filepath.Separator))
+	return err == nil && filepath.IsLocal(rel)
 }
 
 // findMount returns the file system that path is on. If path does not exist, the nearest existing

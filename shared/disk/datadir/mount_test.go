@@ -17,11 +17,11 @@ import (
 func disks(mounts ...string) func(string) (uint64, bool) {
 	return func(path string) (device uint64, there bool) {
 		for i, m := range mounts {
-			if within(path, m) {
+			if Within(path, m) {
 				device = uint64(i + 1)
 			}
 		}
-		return device, device > 0 || !within(path, "/none")
+		return device, device > 0 || !Within(path, "/none")
 	}
 }
 

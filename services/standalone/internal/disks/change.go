@@ -242,7 +242,7 @@ func (s *Set) dispensable(ctx context.Context, nodes ...object.NodeID) bool {
 
 // prepare checks a directory and makes it a disk of the store, perhaps in place of another one.
 func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
-	if !filepath.IsAbs(path) || within(s.Dir, path) {
+	if !filepath.IsAbs(path) || shared.Within(s.Dir, path) {
 		return nil, fmt.Errorf("%s is not an absolute path outside the data directory", path)
 	}
 	if d := locked(s, func() *disk { return s.m.at(path) }); d == nil || d == replaced {

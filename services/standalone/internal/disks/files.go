@@ -154,12 +154,10 @@ func (s *Set) save() (online []*disk, err error) {
 // update checks that a disk is still at its path, and brings its copy up to date. The manifest is
 // written last, so the files are never older than its generation.
 func (s *Set) update(d *disk) error {
-	err := bounded(func() error {
+	return bounded(func() error {
 		d.copying.Lock()
 		defer d.copying.Unlock()
-		s.mu.Lock()
-		text := s.saved
-		s.mu.Unlock()
+		text := locked(s, func() []byte { return s.saved })
 		if err := s.checkMarker(d); err != nil || d.Path == s.Dir || bytes.Equal(text, d.manifest) {
 			return err
 		}
@@ -175,12 +173,11 @@ func (s *Set) update(d *disk) error {
 		}
 		return err
 	})
-	return err
 }
 
 // chooseDir sets and creates the data directory, which must not fail together with one of the disks.
 func (s *Set) chooseDir() error {
-	if s.Dir = s.o.Dir; s.Dir != "" && !slices.ContainsFunc(s.o.Paths, func(path string) bool { return within(s.Dir, path) }) {
+	if s.Dir = s.o.Dir; s.Dir != "" && !slices.ContainsFunc(s.o.Paths, func(path string) bool { return shared.Within(s.Dir, path) }) {
 		return os.MkdirAll(s.Dir, 0o700)
 	}
 	// The name depends on the paths too, so that a clone of the disks gets a directory of its own.

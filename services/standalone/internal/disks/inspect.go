@@ -114,8 +114,3 @@ func mountedOn(path string, device uint64) bool {
 	}
 	return false
 }
-
-func within(path, dir string) bool {
-	rel, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(rel)
-}

@@ -343,6 +343,6 @@ func (s *Set) Warnings() (all []string) {
 func (s *Set) Available() bool {
 	p := s.Plan("")
 	copies, rows := p.Replicas()
-	offline := locked(s, func() int { return len(s.m.Disks) - s.m.count((*disk).online) })
+	offline := s.count(func(d *disk) bool { return !d.online() })
 	return offline == 0 || offline == 1 && copies > 1 && rows > 2
 }
