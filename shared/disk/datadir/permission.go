@@ -14,9 +14,6 @@ import (
 	"hangar.example/hangar.git/shared/disk/osfile"
 )
 
-// errFound stops a directory walk early.
-var errFound = errors.New("found")
-
 // Explain replaces a permission error with a message that gives the chown command to fix it, if
 // files below dir belong to another user. Such files remain after Hangar was started manually as
 // root. Other errors are returned unchanged.
@@ -38,7 +35,7 @@ func Explain(dir string, err error) error {
 			return nil
 		}
 		file, owner = path, userName(uid)
-		return errFound
+		return fs.SkipAll
 	})
 	if file == "" {
 		return err

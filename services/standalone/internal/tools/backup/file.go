@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -213,10 +214,7 @@ func nameOfRows(rows []adminapi.Row) string {
 			parts = append(parts, r.Version)
 		}
 		for _, part := range parts {
-			n := len(part)
-			for i := range length {
-				length[i] = byte(n >> (8 * i))
-			}
+			binary.LittleEndian.PutUint64(length[:], uint64(len(part)))
 			_, _ = h.Write(length[:]) // writing to a hash never fails
 			_, _ = h.Write(part)
 		}

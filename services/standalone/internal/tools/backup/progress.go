@@ -76,11 +76,9 @@ func report(onProgress func(Progress), now func() Progress) (stop func()) {
 	done := make(chan struct{})
 	var wait sync.WaitGroup
 	wait.Go(func() {
-		tick := time.NewTicker(reportEvery)
-		defer tick.Stop()
-		for {
+		for tick := time.Tick(reportEvery); ; {
 			select {
-			case <-tick.C:
+			case <-tick:
 				onProgress(now())
 			case <-done:
 				return
