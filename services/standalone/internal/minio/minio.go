@@ -148,19 +148,15 @@ func localDrives(args []string) (drives []string, err error) {
 
 // credentials refuses a user without a password, and a password without a user. MinIO's default
 // credentials are public, and must not silently replace a value that is missing by mistake.
-func (r *reader) credentials() error {
+func (r *reader) credentials() (err error) {
 	var by [2]string
 	for i := range by {
 		s := &Settings[i]
 		if r.isSet(s.Becomes) {
 			by[i] = s.Becomes
-			continue
-		}
-		_, name, err := r.lookup(s)
-		if err != nil {
+		} else if _, by[i], err = r.lookup(s); err != nil {
 			return err
 		}
-		by[i] = name
 	}
 	for i, name := range by {
 		if other := by[1-i]; name == "" && other != "" {
@@ -242,8 +238,8 @@ func (r *reader) translate(s *Setting) error {
 // certificates finds the TLS certificate and the CAs that MinIO would use.
 func (r *reader) certificates() {
 	dir := r.flags["certs-dir"] + r.flags["S"]
-	if storeDrive, err := os.UserHomeDir(); dir == "" && err == nil {
-		dir = filepath.Join(storeDrive, ".minio", "certs")
+	if home, err := os.UserHomeDir(); dir == "" && err == nil {
+		dir = filepath.Join(home, ".minio", "certs")
 	}
 	if absolute, err := filepath.Abs(dir); err == nil { // commands run in other directories, and read the certificate too
 		dir = absolute
