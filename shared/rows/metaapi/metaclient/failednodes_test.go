@@ -31,3 +31,21 @@ func TestErrorsNameFailedNodes(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchErrorsNameNodesThatFailBetweenRounds(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3)
+		cut := func(metaapi.Row) (*metaapi.Value, error) {
+			c.net.Cut(c.nodes[1], true)
+			c.net.Cut(c.nodes[2], true)
+			return val("x"), nil
+		}
+		want := []string{c.nodes[1].String(), c.nodes[2].String()}
+		slices.Sort(want)
+		for _, changed := range c.client.UpdateMany(t.Context(), []metaapi.Change{{Key: key("k"), Decide: cut}, {Key: key("l"), Decide: cut}}) {
+			if got := failednodes.Of(changed.Err); !slices.Equal(got, want) {
+				t.Errorf("%v names %v, want %v", changed.Err, got, want)
+			}
+		}
+	})
+}

@@ -243,7 +243,7 @@ func (b *batch) exchange(ctx context.Context) bool {
 	within, bytes := b.sent[0].want.Within+time.Duration(len(b.sent))*roundPerRow, 0
 	for _, o := range b.sent {
 		bytes += valueBytes(o.want.Request)
-		o.sent, o.next, o.hurried = o.want, register.Effect{}, false
+		o.sent, o.next, o.hurried, o.inRound = o.want, register.Effect{}, false, 0
 	}
 	b.began, b.heard, b.straggler = time.Now(), 0, nil
 	target := rpc.Target{Subject: metarpc.RowsSubject(b.slot.name), Nodes: b.slot.target.Nodes}
@@ -264,6 +264,7 @@ func (b *batch) exchange(ctx context.Context) bool {
 					b.shun(n)
 				}
 			}
+			o.answered &= o.inRound
 			o.next = o.co.Timeout(o.sent.Round)
 		}
 		o.want = o.next
