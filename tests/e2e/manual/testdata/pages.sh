@@ -407,14 +407,16 @@ page:operations/layout() {
 	hangar layout watch
 	before skip-dead-nodes
 	stop blocks KILL
-	hangar layout assign "$new" --zone attic --capacity 1T --witness=false
+	# An equal share leaves partitions for the next change to move to this node.
+	share=$(hangar --json status | json "max(n['role']['capacity'] for n in j['nodes'] if n['service'] == 'blocks' and n['id'] != '$new')")
+	hangar layout assign "$new" --zone attic --capacity "$share" --witness=false
 	hangar layout config --copies 3
 	hangar layout apply --yes
 	confirm skip-dead-nodes
 	await down "$new"
 	after skip-dead-nodes
 	hangar layout watch
-	hangar layout assign "$new" --zone attic --capacity 100T # waits for the dead node again
+	hangar layout assign "$new" --zone attic --capacity $((2 * share)) # waits for the dead node again
 	hangar layout apply --yes
 	after history
 	holds photos/cat.jpg 'a cat'
