@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/shared/cluster/acmecert/acmetest"
+	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -155,7 +156,14 @@ func unplugDataDisk(t *testing.T, p *prometheus) {
 	s.Restart()
 }
 
-func reserveWholeDisk(_ *testing.T, p *prometheus) {
+func reserveWholeDisk(t *testing.T, p *prometheus) {
+	free, err := freespace.Ask(t.TempDir())
+	must(t, err)
+	size, err := freespace.Size(t.TempDir())
+	must(t, err)
+	if free < size/10 {
+		t.Fatal("the alert cannot clear, because the disk of TMPDIR is more than 90 % full")
+	}
 	s := p.server("HANGAR_BLOCKS_RESERVE_MIB=64")
 	restartWith(s, "HANGAR_BLOCKS_RESERVE_MIB=1000000000")
 	p.fires()
