@@ -36,7 +36,8 @@ func (c *mcCall) readConfig() (config mcConfig, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return config, nil
 	}
-	return config, cmp.Or(err, json.Unmarshal(text, &config))
+	err = cmp.Or(err, json.Unmarshal(text, &config))
+	return config, err
 }
 
 var errNoAlias = errors.New("no such alias: create it with mc alias set")

@@ -92,7 +92,8 @@ func (a Layouts) Level(ctx context.Context) (int, error) {
 
 // Get returns the layout in force.
 func (a Layouts) Get(ctx context.Context) (l Layout, err error) {
-	return l, a.call(ctx, http.MethodGet, "GetClusterLayout", nil, &l)
+	err = a.call(ctx, http.MethodGet, "GetClusterLayout", nil, &l)
+	return l, err
 }
 
 // Apply stages roles and makes them the layout. Staging again is harmless, so
