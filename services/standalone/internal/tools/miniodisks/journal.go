@@ -118,7 +118,8 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 			return j, err
 		}
 		j.inline = size
-		return j, j.readOld(all)
+		err = j.readOld(all)
+		return j, err
 	}
 	p := decoder{rest: head[header:]}
 	n := readNext(&p, msgp.ReadBytesHeader)
@@ -146,9 +147,11 @@ func readJournal(f io.ReaderAt, size int64) (j journal, err error) {
 		j.inline += tail - int64(len(p.rest))
 	}
 	if minor < 3 {
-		return j, j.readOld(meta[:body])
+		err = j.readOld(meta[:body])
+		return j, err
 	}
-	return j, j.read(meta[:body])
+	err = j.read(meta[:body])
+	return j, err
 }
 
 // read decodes the versions of format 1.3, in which each version has a header.
