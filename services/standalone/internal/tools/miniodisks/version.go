@@ -2,7 +2,6 @@ package miniodisks
 
 import (
 	"cmp"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -56,8 +55,7 @@ func versionID(id [16]byte) string {
 }
 
 func uuid(id [16]byte) string {
-	h := hex.EncodeToString(id[:])
-	return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 
 // dirSuffix replaces the trailing slash of an object's key in the name of its directory.

@@ -113,19 +113,9 @@ func union(a, b []string) []string {
 	if len(a) == 0 || slices.Equal(a, b) {
 		return b
 	}
-	all := make([]string, 0, max(len(a), len(b)))
-	for len(a) > 0 && len(b) > 0 {
-		switch strings.Compare(a[0], b[0]) {
-		case 0:
-			b = b[1:]
-			fallthrough
-		case -1:
-			all, a = append(all, a[0]), a[1:]
-		default:
-			all, b = append(all, b[0]), b[1:]
-		}
-	}
-	return append(append(all, a...), b...)
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // dirEntry is an entry of a directory: an object, a prefix of other objects, or both.
