@@ -32,11 +32,11 @@ type Store struct {
 	buckets  []string
 	server   http.Server
 	listener pipeListener
+	broken   sync.Map // the errors that ended downloads early, by request URI
+	digests  sync.Map // the *digest of each large object, by path and version
 
 	mu       sync.Mutex
-	listings []*listing         // guarded by mu; suspended listings, least recently used first
-	broken   map[string]string  // guarded by mu; the errors that ended downloads early, by request URI
-	digests  map[string]*digest // guarded by mu; computed ETags of large objects, by path and version
+	listings []*listing // guarded by mu; suspended listings, least recently used first
 }
 
 // New starts a store. The caller must call Close.
@@ -45,7 +45,7 @@ func New(d *miniodisks.Disks) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{Disks: d, buckets: buckets, listener: pipeListener{conns: make(chan net.Conn), ended: make(chan struct{})}, broken: map[string]string{}, digests: map[string]*digest{}}
+	s := &Store{Disks: d, buckets: buckets, listener: pipeListener{conns: make(chan net.Conn), ended: make(chan struct{})}}
 	s.server.Handler, s.server.ReadHeaderTimeout = s, time.Minute
 	go s.server.Serve(&s.listener) //nolint:errcheck // it ends by Close
 	return s, nil

@@ -28,17 +28,11 @@ func (s *Store) markOpaqueETag(h http.Header, path string, v *miniodisks.Version
 	}
 	d := new(digest)
 	if v.Size > eagerDigestLimit {
-		s.mu.Lock()
-		known, again := s.digests[path+"?"+v.ID]
-		if again {
-			d = known
-		} else {
-			s.digests[path+"?"+v.ID] = d
-		}
-		s.mu.Unlock()
+		known, again := s.digests.LoadOrStore(path+"?"+v.ID, d)
 		if !again {
 			return nil
 		}
+		d = known.(*digest)
 	}
 	d.once.Do(func() { d.etag, d.err = s.Digest(v) })
 	if d.err == nil && d.etag != v.ETag {

@@ -145,11 +145,8 @@ func parseRange(h http.Header, r *http.Request, v *miniodisks.Version) (part int
 // begun can only truncate the response, so the error is saved and returned when the client repeats
 // the request.
 func (s *Store) send(w http.ResponseWriter, path string, v *miniodisks.Version, part int, from, size int64, status int) error {
-	s.mu.Lock()
-	why, ok := s.broken[path]
-	s.mu.Unlock()
-	if ok {
-		return errors.New(why)
+	if why, ok := s.broken.Load(path); ok {
+		return why.(error)
 	}
 	body, err := s.Content(v, part, from)
 	if err != nil {
@@ -165,9 +162,7 @@ func (s *Store) send(w http.ResponseWriter, path string, v *miniodisks.Version, 
 	w.WriteHeader(status)
 	recorder := &errorRecorder{Reader: in}
 	if _, err := io.CopyN(w, recorder, size); err != nil && recorder.err != nil {
-		s.mu.Lock()
-		s.broken[path] = recorder.err.Error()
-		s.mu.Unlock()
+		s.broken.Store(path, recorder.err)
 	}
 	return nil // the client notices the truncated body
 }
@@ -179,9 +174,8 @@ type errorRecorder struct {
 }
 
 func (w *errorRecorder) Read(b []byte) (n int, err error) {
-	n, err = w.Reader.Read(b)
-	w.err = err
-	return n, err
+	n, w.err = w.Reader.Read(b)
+	return n, w.err
 }
 
 // writeTags writes the response of GetObjectTagging.
