@@ -11,7 +11,8 @@ import (
 // cursor iterates over the objects of a bucket in key order, and prefetches the next page of the
 // listing.
 type cursor struct {
-	list    func() (page []history, more bool, err error)
+	list    func() ([]history, error)
+	more    func() bool // whether list has another page
 	pending chan listed // the next page; nil after the last page
 	page    []history
 	last    string // the key that cursor.next returned most recently
@@ -22,28 +23,22 @@ type cursor struct {
 
 type listed struct {
 	page []history
-	more bool
 	err  error
 }
 
 func newCursor(ctx context.Context, b *remote.Bucket, versioned bool) *cursor {
-	list := histories(ctx, b.Pages(remote.Query{Versions: versioned}), versioned)
-	r := &cursor{list: func() ([]history, bool, error) {
-		got, err := retry(ctx, func() (listed, error) {
-			page, more, err := list()
-			return listed{page: page, more: more}, err
-		})
-		return got.page, got.more, err
-	}}
-	r.prefetch()
-	return r
+	pages := b.Pages(remote.Query{Versions: versioned})
+	list := histories(ctx, pages, versioned)
+	c := &cursor{list: func() ([]history, error) { return retry(ctx, list) }, more: pages.More}
+	c.prefetch()
+	return c
 }
 
 func (c *cursor) prefetch() {
 	pending := make(chan listed, 1)
 	go func() {
-		page, more, err := c.list()
-		pending <- listed{page, more, err}
+		page, err := c.list()
+		pending <- listed{page, err}
 	}()
 	c.pending = pending
 }
@@ -51,12 +46,12 @@ func (c *cursor) prefetch() {
 // histories groups a listing by object. The versions stay in the order of the listing, because
 // timestamps do not determine their order. The last object on a page of versions is held back,
 // since the next page may have more versions of that object.
-func histories(ctx context.Context, pages *remote.Pages, versioned bool) func() ([]history, bool, error) {
+func histories(ctx context.Context, pages *remote.Pages, versioned bool) func() ([]history, error) {
 	var open history // the newest version first
-	return func() (all []history, more bool, err error) {
+	return func() (all []history, err error) {
 		page, err := pages.Next(ctx)
 		if err != nil {
-			return nil, false, err
+			return nil, err
 		}
 		flush := func() {
 			if slices.Reverse(open.versions); len(open.versions) > 0 {
@@ -72,7 +67,7 @@ func histories(ctx context.Context, pages *remote.Pages, versioned bool) func() 
 		if !versioned || !pages.More() {
 			flush()
 		}
-		return all, pages.More(), nil
+		return all, nil
 	}
 }
 
@@ -86,7 +81,7 @@ func (c *cursor) next() (h history, ok bool, err error) {
 		if c.pending = nil; got.err != nil {
 			return h, false, got.err
 		}
-		if c.page = got.page; got.more {
+		if c.page = got.page; c.more() {
 			c.prefetch()
 		}
 	}

@@ -73,12 +73,12 @@ type migration struct {
 	progress                           rate.Sometimes // limits the calls of o.Progress
 	opaqueETag                         atomic.Bool    // the source has ETags that only look like an MD5
 	inventedETags                      atomic.Int64   // counts the objects for which MinIO has made an ETag up
+	failuresInRow                      atomic.Int64   // consecutive transient or errHidden failures
 	ledger                             ledger.Ledger
 	recorded                           sync.Map // the settings in the ledger
 
-	mu            sync.Mutex
-	done          Copied // guarded by mu
-	failuresInRow int    // guarded by mu; consecutive transient or errHidden failures
+	mu   sync.Mutex
+	done Copied // guarded by mu
 }
 
 // Buckets lists the buckets of a store.
@@ -164,11 +164,9 @@ func (m *migration) update(change func(*Copied)) {
 func (m *migration) fail(key string, v version, err error) {
 	const enough = 100
 	m.report(key, v, ResultFailed, errorText(err))
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	if !remote.Transient(err) && !errors.Is(err, errHidden) {
-		m.failuresInRow = 0
-	} else if m.failuresInRow++; m.failuresInRow == enough {
+		m.failuresInRow.Store(0)
+	} else if m.failuresInRow.Add(1) == enough {
 		m.cancel(fmt.Errorf("%d objects in a row could not be copied, the last one because of: %s", enough, errorText(err)))
 	}
 }
@@ -389,9 +387,7 @@ func (m *migration) copyVersion(ctx context.Context, key string, v version, over
 	default:
 		m.report(key, v, ResultCopied, "")
 	}
-	m.mu.Lock()
-	m.failuresInRow = 0
-	m.mu.Unlock()
+	m.failuresInRow.Store(0)
 	return true, false
 }
 
@@ -423,10 +419,11 @@ func (m *migration) readHistory(ctx context.Context, in *remote.Bucket, key stri
 		}
 		return history{key, []version{{Version: head.Version}}}, nil
 	}
-	list := histories(ctx, in.Pages(remote.Query{Prefix: key, Versions: true}), true)
-	for more := true; more; {
-		var page []history
-		if page, more, err = list(); err != nil {
+	pages := in.Pages(remote.Query{Prefix: key, Versions: true})
+	list := histories(ctx, pages, true)
+	for more := true; more; more = pages.More() {
+		page, err := list()
+		if err != nil {
 			return h, err
 		}
 		if i := slices.IndexFunc(page, func(h history) bool { return h.key == key }); i >= 0 {

@@ -198,10 +198,11 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 	var done int64 // bytes; guarded by mu
 	var work errgroup.Group
 	work.SetLimit(parallel)
+buckets:
 	for _, bucket := range c.state.Buckets {
 		for o, failed := range c.drives.Walk(bucket, "", "") {
 			if err = cmp.Or(ctx.Err(), failed); err != nil {
-				break
+				break buckets
 			}
 			work.Go(func() error {
 				name, versions := bucket+"/"+o.Key, c.drives.Object(bucket, o.Key)
@@ -220,9 +221,6 @@ func (c *Cleanup) Verify(ctx context.Context, hangar migrate.Store, progress fun
 				}
 				return nil
 			})
-		}
-		if err != nil {
-			break
 		}
 	}
 	err = errors.Join(err, work.Wait(), ctx.Err())

@@ -319,7 +319,7 @@ func (j *Job) copyBucket(ctx context.Context, bucket string, size int64, o migra
 func (j *Job) finishBucket(ctx context.Context, bucket string) {
 	j.record(migrate.Finish(ctx, j.drives.Source(), j.target.S3, bucket, j.options()))
 	b, err := j.drives.Bucket(bucket)
-	if err == nil {
+	if err == nil && b.Quota != 0 {
 		err = j.setQuota(ctx, bucket, b.Quota)
 	}
 	if err != nil {
@@ -328,9 +328,6 @@ func (j *Job) finishBucket(ctx context.Context, bucket string) {
 }
 
 func (j *Job) setQuota(ctx context.Context, bucket string, bytes int64) error {
-	if bytes == 0 {
-		return nil
-	}
 	answer, err := j.target.Management.Manage(ctx, adminapi.ManagementCall{
 		KeyID: j.target.S3.KeyID, Method: http.MethodPut, Command: "set-bucket-quota", Query: url.Values{"bucket": {bucket}}, Body: fmt.Appendf(nil, `{"size":%d}`, bytes),
 	})
