@@ -28,20 +28,18 @@ the dump may be missing. So may the items of partitions that were created in the
 last few seconds, because the list of partitions lags behind writes.`,
 		Example: "  hangar k2v dump mail --output mail.jsonl\n  hangar k2v dump mail mailboxes",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.client(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			d := dumping{c: c, progress: newProgress(cmd, output != "")}
-			if output == "" {
-				err = d.write(cmd.Context(), cmd.OutOrStdout(), args[1:])
-			} else {
-				err = d.save(cmd.Context(), output, args[1:])
-			}
-			if err != nil {
-				return a.explain(c, err)
-			}
-			return d.progress.end("Saved", d.saved())
+			return a.withClient(cmd, args[0], func(c *k2v.Client) (err error) {
+				d := dumping{c: c, progress: newProgress(cmd, output != "")}
+				if output == "" {
+					err = d.write(cmd.Context(), cmd.OutOrStdout(), args[1:])
+				} else {
+					err = d.save(cmd.Context(), output, args[1:])
+				}
+				if err != nil {
+					return err
+				}
+				return d.progress.end("Saved", d.saved())
+			})
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "write to a `FILE` instead of standard output")

@@ -58,17 +58,17 @@ func Command(c *command.CLI, group string) *cobra.Command {
 	return cmd
 }
 
-// client returns the client of a bucket. Attempts that fail are told on standard
-// error, where a person waits.
-func (a *app) client(cmd *cobra.Command, bucket string) (*k2v.Client, error) {
+// withClient calls use with a client for the bucket, and adds advice to the K2V error that use
+// returns. Retries are reported on standard error if that is a terminal.
+func (a *app) withClient(cmd *cobra.Command, bucket string, use func(*k2v.Client) error) error {
 	found, err := a.access.find(a.Dir(), a.CA(), os.Environ())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var h *http.Client // nil selects the K2V client's own
 	if found.ca != "" {
 		if h, err = adminclient.Trusting(found.ca); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	c, err := k2v.New(k2v.Options{
@@ -81,10 +81,10 @@ func (a *app) client(cmd *cobra.Command, bucket string) (*k2v.Client, error) {
 		},
 	})
 	if err != nil {
-		return nil, command.UsageError(err)
+		return command.UsageError(err)
 	}
 	a.access = found
-	return c, nil
+	return a.explain(c, use(c))
 }
 
 // hint is an error with a text for people in its place.

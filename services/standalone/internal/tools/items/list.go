@@ -28,20 +28,16 @@ slightly behind writes, or list the items of a partition.`,
 			if len(args) == 1 && (l.ConflictsOnly || l.Tombstones) {
 				return wrong("--conflicts and --deleted are for the items of a partition: name one")
 			}
-			c, err := a.client(cmd, args[0])
-			if err != nil {
-				return err
-			}
 			if l.limit > 0 {
 				l.Limit = l.limit + 1 // one more shows that there is more
 			}
-			if len(args) == 1 {
-				err = a.listPartitions(cmd, c, l)
-			} else {
+			return a.withClient(cmd, args[0], func(c *k2v.Client) error {
+				if len(args) == 1 {
+					return a.listPartitions(cmd, c, l)
+				}
 				l.PartitionKey = args[1]
-				err = a.listItems(cmd, c, l)
-			}
-			return a.explain(c, err)
+				return a.listItems(cmd, c, l)
+			})
 		},
 	}
 	bounds(cmd, &l.Query)
@@ -127,7 +123,7 @@ func upTo[T any](all iter.Seq2[T, error], limit int, do func(T), key func(T) str
 // writeArray writes a JSON array as its elements come.
 func writeArray[T any](cmd *cobra.Command, all iter.Seq2[T, error], limit int, element func(T) any) error {
 	w := cmd.OutOrStdout()
-	n := 0
+	n, sep, end := 0, "[", "[]\n"
 	for v, err := range all {
 		if err != nil {
 			return err
@@ -135,20 +131,13 @@ func writeArray[T any](cmd *cobra.Command, all iter.Seq2[T, error], limit int, e
 		if n++; limit > 0 && n > limit {
 			break
 		}
-		sep := ","
-		if n == 1 {
-			sep = "["
-		}
 		if _, err := w.Write([]byte(sep)); err != nil {
 			return err
 		}
 		if err := writeJSON(w, element(v)); err != nil {
 			return err
 		}
-	}
-	end := "]\n"
-	if n == 0 {
-		end = "[]\n"
+		sep, end = ",", "]\n"
 	}
 	_, err := w.Write([]byte(end))
 	return err

@@ -36,26 +36,24 @@ the loaded ones as a conflict; --replace replaces them.`,
 				return err
 			}
 			defer in.Close()
-			c, err := a.client(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			if replace {
-				if err := a.Confirm(cmd, "Replace the current values of items with the values in "+args[1]+"?"); err != nil {
+			return a.withClient(cmd, args[0], func(c *k2v.Client) error {
+				if replace {
+					if err := a.Confirm(cmd, "Replace the current values of items with the values in "+args[1]+"?"); err != nil {
+						return err
+					}
+				}
+				l := loading{c: c, replace: replace, total: total, progress: newProgress(cmd, true)}
+				if err := l.all(cmd.Context(), in); err != nil {
+					if err := l.progress.end("Stopped:", l.loaded()); err != nil {
+						return err
+					}
 					return err
 				}
-			}
-			l := loading{c: c, replace: replace, total: total, progress: newProgress(cmd, true)}
-			if err := l.all(cmd.Context(), in); err != nil {
-				if err := l.progress.end("Stopped:", l.loaded()); err != nil {
+				if err := l.progress.on.Clear(); err != nil {
 					return err
 				}
-				return a.explain(c, err)
-			}
-			if err := l.progress.on.Clear(); err != nil {
-				return err
-			}
-			return a.done(cmd, map[string]int64{"items": l.items, "written": l.written, "present": l.present}, "Loaded "+l.loaded())
+				return a.done(cmd, map[string]int64{"items": l.items, "written": l.written, "present": l.present}, "Loaded "+l.loaded())
+			})
 		},
 	}
 	cmd.Flags().BoolVar(&replace, "replace", false, "replace the current values of existing items")

@@ -43,20 +43,18 @@ resume, pass that value to --seen, or an item's token "ct" to --causality.`,
 			if f.timeout < time.Second || f.timeout > maxPoll {
 				return wrong("--timeout must be between 1s and 10m; --follow waits indefinitely")
 			}
-			c, err := a.client(cmd, args[0])
-			if err != nil {
+			return a.withClient(cmd, args[0], func(c *k2v.Client) (err error) {
+				f.PartitionKey = args[1]
+				if len(args) == 3 {
+					err = a.pollItem(cmd, c, args[2], f)
+				} else {
+					err = a.pollRange(cmd, c, f)
+				}
+				if f.follow && errors.Is(err, context.Canceled) {
+					return nil // that is how it ends
+				}
 				return err
-			}
-			f.PartitionKey = args[1]
-			if len(args) == 3 {
-				err = a.pollItem(cmd, c, args[2], f)
-			} else {
-				err = a.pollRange(cmd, c, f)
-			}
-			if f.follow && errors.Is(err, context.Canceled) {
-				return nil // that is how it ends
-			}
-			return a.explain(c, err)
+			})
 		},
 	}
 	bounds(cmd, &f.Query)

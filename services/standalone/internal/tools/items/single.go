@@ -19,24 +19,20 @@ func (a *app) get() *cobra.Command {
 unformatted, and fails if the item has conflicting values.`,
 		Example: "  hangar k2v get mail mailboxes INBOX\n  hangar k2v get mail mailboxes INBOX --raw",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := a.client(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			item, err := c.ReadItem(cmd.Context(), args[1], args[2])
-			if errors.Is(err, k2v.ErrNotFound) {
-				return hint{fmt.Sprintf("there is no item %q in the partition %q", args[2], args[1]), err}
-			}
-			if err != nil {
-				return a.explain(c, err)
-			}
-			switch {
-			case a.JSON():
-				return writeJSON(cmd.OutOrStdout(), lineOf(item))
-			case raw:
-				return writeRaw(cmd.OutOrStdout(), item)
-			}
-			return a.printItem(cmd, item)
+			return a.withClient(cmd, args[0], func(c *k2v.Client) error {
+				item, err := c.ReadItem(cmd.Context(), args[1], args[2])
+				switch {
+				case errors.Is(err, k2v.ErrNotFound):
+					return hint{fmt.Sprintf("there is no item %q in the partition %q", args[2], args[1]), err}
+				case err != nil:
+					return err
+				case a.JSON():
+					return writeJSON(cmd.OutOrStdout(), lineOf(item))
+				case raw:
+					return writeRaw(cmd.OutOrStdout(), item)
+				}
+				return a.printItem(cmd, item)
+			})
 		},
 	}
 	cmd.Flags().BoolVar(&raw, "raw", false, "print only the value, unformatted")
@@ -96,21 +92,19 @@ replaces the current values.`,
 			if err != nil {
 				return err
 			}
-			c, err := a.client(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			seen := k2v.Token(token)
-			if replace {
-				if seen, err = present(cmd, c, args[1], args[2]); err != nil {
-					return a.explain(c, err)
+			return a.withClient(cmd, args[0], func(c *k2v.Client) (err error) {
+				seen := k2v.Token(token)
+				if replace {
+					if seen, err = present(cmd, c, args[1], args[2]); err != nil {
+						return err
+					}
 				}
-			}
-			if err := c.InsertItem(cmd.Context(), args[1], args[2], seen, value); err != nil {
-				return a.explain(c, err)
-			}
-			return a.done(cmd, map[string]any{"pk": args[1], "sk": args[2], "bytes": len(value)},
-				fmt.Sprintf("Wrote %s to %s / %s", terminal.Bytes(int64(len(value))), args[1], args[2]))
+				if err := c.InsertItem(cmd.Context(), args[1], args[2], seen, value); err != nil {
+					return err
+				}
+				return a.done(cmd, map[string]any{"pk": args[1], "sk": args[2], "bytes": len(value)},
+					fmt.Sprintf("Wrote %s to %s / %s", terminal.Bytes(int64(len(value))), args[1], args[2]))
+			})
 		},
 	}
 	cmd.Flags().StringVar(&file, "file", "", "read the value from a `FILE`; - is standard input")
@@ -183,17 +177,13 @@ the items that --prefix, --start and --end select.`,
 					return wrong("--%s is empty, perhaps from an unset variable: omit it to delete without that limit", bound)
 				}
 			}
-			c, err := a.client(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			if len(args) == 3 {
-				err = a.deleteOne(cmd, c, args[1], args[2], k2v.Token(token))
-			} else {
+			return a.withClient(cmd, args[0], func(c *k2v.Client) error {
+				if len(args) == 3 {
+					return a.deleteOne(cmd, c, args[1], args[2], k2v.Token(token))
+				}
 				q.PartitionKey = args[1]
-				err = a.deleteRange(cmd, c, q)
-			}
-			return a.explain(c, err)
+				return a.deleteRange(cmd, c, q)
+			})
 		},
 	}
 	cmd.Flags().StringVar(&token, "causality", "", "delete the values of the read that returned this `TOKEN`")
