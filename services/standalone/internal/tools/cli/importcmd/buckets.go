@@ -26,19 +26,15 @@ var unseen = ledger.Outcome{Status: ledger.Skipped, Reason: "source is only part
 
 // findBuckets returns the buckets to copy, and sets m.catalog and m.garage. With Garage's admin token
 // it also imports the access keys, and sets the credentials of the old store.
-func (m *importer) findBuckets(ctx context.Context, c *command.CLI, old *migrate.Store, hangar migrate.Store, names []string, progress func(string)) (buckets []adminv2.BucketInfo, err error) {
+func (m *importer) findBuckets(ctx context.Context, old *migrate.Store, hangar migrate.Store, names []string, progress func(string)) (buckets []adminv2.BucketInfo, err error) {
 	list := remote.BucketList{Garage: true}
 	if m.garageAdmin == "" {
 		if list, err = migrate.Buckets(ctx, *old); err != nil && (len(names) == 0 || remote.Transient(err)) {
 			return nil, fmt.Errorf("the buckets of the other store cannot be listed: %s", remote.Text(err))
 		}
 	}
-	api, err := c.API()
-	if err != nil {
-		return nil, err
-	}
 	// A token with the scope that release 1.0 needed still works, but the import then saves no notes.
-	m.catalog, err = migrate.ReadCatalog(ctx, api)
+	m.catalog, err = migrate.ReadCatalog(ctx, m.api)
 	if e, ok := errors.AsType[*adminclient.Error](err); err != nil && (!ok || e.Unreachable() || list.Garage) {
 		return nil, err
 	}

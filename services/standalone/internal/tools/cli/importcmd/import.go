@@ -39,7 +39,8 @@ type importer struct {
 	back, overwrite, remove bool
 	partial, users          bool
 	parallel                int
-	drives                  *diskstore.Store // nil unless the source is MinIO's drives
+	api                     *adminclient.Client // set by createTemporaryKey
+	drives                  *diskstore.Store    // nil unless the source is MinIO's drives
 
 	garageAdmin, garageK2V, k2v string
 	acceptMissing, merge        bool
@@ -196,14 +197,13 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 	sum := sha256.Sum256([]byte(strings.Join(append([]string{at}, buckets...), "\n")))
 	const idBytes = 12
 	id, secret := "GK"+hex.EncodeToString(sum[:idBytes]), rand.Text()+rand.Text()
-	api, err := c.API()
-	if err != nil {
+	if m.api, err = c.API(); err != nil {
 		return s, nil, err
 	}
 	end = func() error {
 		ctx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), time.Minute)
 		defer done()
-		return adminclient.DeleteKey.With("id", id).Send(ctx, api)
+		return adminclient.DeleteKey.With("id", id).Send(ctx, m.api)
 	}
 	if err := end(); err != nil && !adminclient.HasStatus(err, http.StatusNotFound) { // delete the key that a killed run has left
 		return s, nil, err
@@ -219,7 +219,7 @@ func (m *importer) createTemporaryKey(c *command.CLI, cmd *cobra.Command, at str
 	kept, _ := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ())) // absent when run on another machine
 	s = migrate.Store{Endpoint: cmp.Or(m.s3, kept.S3Endpoint, "http://127.0.0.1:3900"), Region: kept.Region, KeyID: id, Secret: secret}
 	m.k2v = cmp.Or(m.k2v, kept.K2VEndpoint)
-	s.Transport, _ = api.HTTP.Transport.(*http.Transport)
+	s.Transport, _ = m.api.HTTP.Transport.(*http.Transport)
 	return s, end, nil
 }
 
@@ -229,7 +229,7 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 		return nil, command.UsageError(errors.New("name the buckets to copy"))
 	}
 	progress := terminal.NewProgress(cmd.ErrOrStderr())
-	buckets, err := m.findBuckets(cmd.Context(), c, &old, hangar, names, showProgress(progress))
+	buckets, err := m.findBuckets(cmd.Context(), &old, hangar, names, showProgress(progress))
 	if err != nil {
 		return nil, errors.Join(err, progress.Clear())
 	}

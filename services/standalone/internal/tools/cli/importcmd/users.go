@@ -47,10 +47,10 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 	if !m.users && (!whole || m.back || m.garage != nil || cmd.Flags().Changed("users")) {
 		return nil
 	}
-	users, unread := m.readUsers(cmd.Context(), from)
+	ids, root, unread := m.readUsers(cmd.Context(), from)
 	switch {
 	case unread == nil:
-		return m.importUsers(c, cmd, p, users)
+		return m.importUsers(c, cmd, p, ids.Convert(root, time.Now()))
 	case errors.Is(unread, miniousers.ErrNoMinIO) && !m.users:
 	case errors.Is(unread, miniousers.ErrRefused) && !m.users:
 		m.rest.Record(unseen, ledger.Item{Name: "Users were not imported", Detail: unread.Error()})
@@ -60,34 +60,29 @@ func (m *importer) importRest(c *command.CLI, cmd *cobra.Command, from migrate.S
 	return nil
 }
 
-func (m *importer) readUsers(ctx context.Context, from migrate.Store) (miniousers.Import, error) {
-	root := cmp.Or(os.Getenv("MINIO_ROOT_USER"), os.Getenv("MINIO_ACCESS_KEY"))
+// readUsers returns MinIO's identities and the name of its root user.
+func (m *importer) readUsers(ctx context.Context, from migrate.Store) (_ *miniousers.Identities, root string, _ error) {
+	root = cmp.Or(os.Getenv("MINIO_ROOT_USER"), os.Getenv("MINIO_ACCESS_KEY"))
 	if m.drives != nil {
 		const usual = "minioadmin"
 		ids, err := takeover.ReadUsers(m.drives, cmp.Or(root, usual), cmp.Or(os.Getenv("MINIO_ROOT_PASSWORD"), os.Getenv("MINIO_SECRET_KEY"), usual))
-		if err != nil {
-			return miniousers.Import{}, err
-		}
-		return ids.Convert(cmp.Or(root, usual), time.Now()), nil
+		return ids, cmp.Or(root, usual), err
 	}
 	if from.Endpoint == "" { // the source is Amazon S3
-		return miniousers.Import{}, miniousers.ErrNoMinIO
+		return nil, "", miniousers.ErrNoMinIO
 	}
 	store, err := from.Open("")
 	if err != nil {
-		return miniousers.Import{}, err
+		return nil, "", err
 	}
 	defer store.Close()
 	ids, err := miniousers.FromServer(ctx, func(ctx context.Context) (*http.Response, error) {
 		return store.Raw(ctx, http.MethodGet, miniousers.ExportPath, nil, nil)
 	})
-	if err != nil {
-		return miniousers.Import{}, err
-	}
-	if !ids.Has(from.KeyID) && from.Token == "" {
+	if err == nil && !ids.Has(from.KeyID) && from.Token == "" {
 		root = from.KeyID
 	}
-	return ids.Convert(root, time.Now()), nil
+	return ids, root, err
 }
 
 var userFailed = ledger.Outcome{Status: ledger.Failed, Reason: "not imported"}
