@@ -174,14 +174,11 @@ func misuse(cmd *cobra.Command, err error) string {
 	why, _, _ := strings.Cut(err.Error(), "\n")
 	flags := func(found []string, and string) string {
 		names := strings.Fields(betweenQuotes.Replace(found[1]))
-		for i, name := range names {
-			names[i] = "--" + name
-		}
 		last := len(names) - 1
 		if last == 0 {
-			return names[0]
+			return "--" + names[0]
 		}
-		return strings.Join(names[:last], ", ") + and + names[last]
+		return "--" + strings.Join(names[:last], ", --") + and + "--" + names[last]
 	}
 	if found := flagRequired.FindStringSubmatch(why); found != nil {
 		return "specify " + flags(found, " and ")

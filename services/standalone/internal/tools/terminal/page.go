@@ -85,6 +85,13 @@ func (t *Table) Row(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
+// RowIfSet adds a row with a label and a value, unless the value is empty.
+func (t *Table) RowIfSet(label, value string) {
+	if value != "" {
+		t.Row(label, value)
+	}
+}
+
 // Table adds a table.
 func (p *Page) Table(t *Table) {
 	rows := t.rows

@@ -162,17 +162,13 @@ func printBucket(p *terminal.Page, b adminv2.BucketInfo) {
 
 // ofQuota says how much of a quota is used, in the units of format; nothing without a quota.
 func ofQuota(have int64, quota *int64, format func(int64) string) string {
-	if quota == nil {
+	switch {
+	case quota == nil:
 		return ""
+	case *quota <= 0:
+		return " of a quota of " + format(*quota)
 	}
-	return " of a quota of " + format(*quota) + share(have, *quota)
-}
-
-func share(have, limit int64) string {
-	if limit <= 0 {
-		return ""
-	}
-	return fmt.Sprintf(", %.0f %%", 100*float64(have)/float64(limit))
+	return fmt.Sprintf(" of a quota of %s, %.0f %%", format(*quota), 100*float64(have)/float64(*quota))
 }
 
 func bucketDelete(c *command.CLI) *cobra.Command {

@@ -43,9 +43,12 @@ func bucketWebsite(c *command.CLI) *cobra.Command {
 // none takes a quota away.
 const none = "none"
 
-// limit reads a quota.
-func limit(s string, parse func(string) (int64, error)) (*int64, error) {
-	if s == none {
+// limit parses the flag of a quota. An empty flag keeps the current quota.
+func limit(s string, current *int64, parse func(string) (int64, error)) (*int64, error) {
+	switch s {
+	case "":
+		return current, nil
+	case none:
 		return nil, nil
 	}
 	n, err := parse(s)
@@ -69,15 +72,11 @@ stays unchanged.`,
 		Example: "  hangar bucket set-quotas photos --max-size 10GiB --max-objects 100000\n  hangar bucket set-quotas photos --max-size none",
 		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, _ []string) (err error) {
 			q := adminv2.QuotaUpdate(b.Quotas) // the API sets both at once
-			if size != "" {
-				if q.MaxSize, err = limit(size, terminal.ParseBytes); err != nil {
-					return command.UsageError(err)
-				}
+			if q.MaxSize, err = limit(size, q.MaxSize, terminal.ParseBytes); err != nil {
+				return command.UsageError(err)
 			}
-			if objects != "" {
-				if q.MaxObjects, err = limit(objects, parseCount); err != nil {
-					return command.UsageError(err)
-				}
+			if q.MaxObjects, err = limit(objects, q.MaxObjects, parseCount); err != nil {
+				return command.UsageError(err)
 			}
 			return command.Run(c, cmd, adminclient.UpdateBucket(adminv2.BucketUpdate{Quotas: &q}).With("id", string(b.ID)).WithAccess(), printBucket)
 		}),
@@ -116,9 +115,7 @@ func printVersions(p *terminal.Page, o adminv2.InspectedObject) {
 				state = append(state, s.name)
 			}
 		}
-		if state != nil {
-			t.Row("State", strings.Join(state, ", "))
-		}
+		t.RowIfSet("State", strings.Join(state, ", "))
 		if v.Size != nil {
 			t.Row("Size", fmt.Sprintf("%s (%s bytes)", terminal.Bytes(*v.Size), terminal.Count(*v.Size)))
 		}

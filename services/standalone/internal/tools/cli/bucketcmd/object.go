@@ -28,11 +28,7 @@ hangar bucket set BUCKET --versioning on`,
 }
 
 // deletedPages runs the callback for each page of deleted objects.
-func deletedPages(c *command.CLI, cmd *cobra.Command, bucket, prefix string, visit func(adminv2.DeletedObjects) error) error {
-	b, err := c.FindBucket(cmd, bucket)
-	if err != nil {
-		return err
-	}
+func deletedPages(c *command.CLI, cmd *cobra.Command, b adminv2.BucketInfo, prefix string, visit func(adminv2.DeletedObjects) error) error {
 	for after := ""; ; {
 		page, err := command.Fetch(c, cmd, adminclient.ListDeletedObjects.With("bucketId", string(b.ID)).With("prefix", prefix).With("after", after))
 		if err != nil {
@@ -52,9 +48,9 @@ func objectDeleted(c *command.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "deleted BUCKET [PREFIX]", Short: "List deleted objects that can be restored", Args: cobra.RangeArgs(1, 2),
 		Example: "  hangar object deleted photos\n  hangar object deleted photos 2026/",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
 			all := adminv2.DeletedObjects{}
-			err := deletedPages(c, cmd, args[0], prefixOf(args), func(page adminv2.DeletedObjects) error {
+			err := deletedPages(c, cmd, b, prefixOf(args), func(page adminv2.DeletedObjects) error {
 				all.Objects = append(all.Objects, page.Objects...)
 				return nil
 			})
@@ -68,7 +64,7 @@ func objectDeleted(c *command.CLI) *cobra.Command {
 				}
 				p.List(t, "No deleted object can be restored. Only buckets with versioning keep deleted objects.")
 			})
-		},
+		}),
 	}
 }
 
@@ -92,7 +88,7 @@ whole bucket. Existing objects are not changed.`,
 				}
 			}
 			restored := adminv2.Restored{Keys: []string{}}
-			err = deletedPages(c, cmd, args[0], args[1], func(page adminv2.DeletedObjects) error {
+			err = deletedPages(c, cmd, b, args[1], func(page adminv2.DeletedObjects) error {
 				keys := make([]string, 0, len(page.Objects))
 				for _, o := range page.Objects {
 					if (!exact || o.Key == args[1]) && (since == 0 || time.Since(o.Deleted) <= since) {

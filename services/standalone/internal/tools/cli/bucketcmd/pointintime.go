@@ -48,7 +48,9 @@ counts and asks first. It only adds versions and delete markers, so another rewi
 undoes it, and it is safe to interrupt and repeat. Objects that clients write
 meanwhile are kept, and so are objects whose history is incomplete for that time.`,
 		Example: "  hangar bucket rewind photos --to 2h\n  hangar bucket rewind photos --to 2027-01-31T12:00:00Z --prefix 2026/ --yes",
-		RunE:    func(cmd *cobra.Command, args []string) error { return rewind(c, cmd, args[0], in) },
+		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
+			return rewind(c, cmd, b.ID, args[0], in)
+		}),
 	})
 	f := cmd.Flags()
 	f.Var(pastTime{&in.To}, "to", "a time (local unless it has a zone), or a duration before now such as 2h")
@@ -59,13 +61,9 @@ meanwhile are kept, and so are objects whose history is incomplete for that time
 	return cmd
 }
 
-func rewind(c *command.CLI, cmd *cobra.Command, bucket string, in adminv2.Rewind) error {
-	b, err := c.FindBucket(cmd, bucket)
-	if err != nil {
-		return err
-	}
+func rewind(c *command.CLI, cmd *cobra.Command, id adminv2.BucketID, bucket string, in adminv2.Rewind) error {
 	previewOnly, resumed := in.DryRun, !in.Started.IsZero()
-	in.BucketID, in.DryRun = b.ID, true
+	in.BucketID, in.DryRun = id, true
 	request := func(after string) (adminv2.PointInTimePage, error) {
 		in.After = after
 		page, err := command.Fetch(c, cmd, adminclient.RewindBucket(in))

@@ -265,16 +265,9 @@ func statsCommand(c *command.CLI) *cobra.Command {
 func printClusterStatistics(p *terminal.Page, s adminv2.ClusterStatistics) {
 	p.Text(s.Freeform)
 	t := terminal.NewTable()
-	for _, x := range []struct {
-		name string
-		n    *int64
-	}{
-		{"Size of objects", s.TotalObjectBytes}, {"Free for data", s.DataAvail}, {"Free for metadata", s.MetadataAvail},
-	} {
-		if x.n != nil {
-			t.Row(x.name, terminal.Bytes(*x.n))
-		}
-	}
+	t.RowIfSet("Size of objects", optional(s.TotalObjectBytes, terminal.Bytes))
+	t.RowIfSet("Free for data", optional(s.DataAvail, terminal.Bytes))
+	t.RowIfSet("Free for metadata", optional(s.MetadataAvail, terminal.Bytes))
 	if s.IncompleteAvailInfo != nil && *s.IncompleteAvailInfo {
 		t.Row("Free space", terminal.Warn("not reported by some nodes"))
 	}

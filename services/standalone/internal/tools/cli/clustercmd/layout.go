@@ -214,13 +214,10 @@ func fetchPreview(c *command.CLI, cmd *cobra.Command, mbit float64) (a adminclie
 // needStaged returns an error if no layout change is staged.
 func needStaged(c *command.CLI, cmd *cobra.Command) error {
 	l, err := command.Fetch(c, cmd, adminclient.GetClusterLayout)
-	if err != nil {
-		return err
-	}
-	if !hasStaged(l) {
+	if err == nil && !hasStaged(l) {
 		return errors.New("nothing is staged: stage changes first with hangar layout assign, remove or config")
 	}
-	return nil
+	return err
 }
 
 func showPreview(c *command.CLI, cmd *cobra.Command, mbit float64) error {

@@ -49,14 +49,7 @@ a month, and lifecycle daily: see hangar worker set.`,
 	for _, r := range repairs {
 		sub := repairOf(c, r.use, r.short, adminv2.RepairType{Kind: nodeapi.RepairKind(r.kind)})
 		if r.use == clearResyncQueue {
-			run := sub.RunE
-			sub.RunE = func(cmd *cobra.Command, args []string) error {
-				if err := c.Confirm(cmd, "Clear the resync queue?"); err != nil {
-					return err
-				}
-				return run(cmd, args)
-			}
-			c.Dangerous(sub)
+			c.Dangerous(sub).PreRunE = c.Confirms("Clear the resync queue?")
 		}
 		cmd.AddCommand(sub)
 	}
@@ -87,10 +80,9 @@ func repairOf(c *command.CLI, use, short string, kind adminv2.RepairType) *cobra
 	if use != "pause" && use != "cancel" {
 		cmd.Flags().BoolVar(wait, "wait", false, "show the progress until it is done")
 	}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		var before map[workerID]adminv2.WorkerInfo
 		if *wait {
-			var err error
 			if before, _, err = atWork(c, cmd); err != nil {
 				return err
 			}

@@ -122,14 +122,10 @@ func printWorker(p *terminal.Page, m adminv2.PerNode[adminv2.WorkerInfo]) {
 		t.Row(terminal.Strong("Worker"), w.Name)
 		t.Row("Node", id)
 		t.Row("State", stateCell(w.State))
-		for _, x := range []struct{ name, value string }{
-			{"Progress", text(w.Progress)}, {"Queue", optional(w.QueueLength, terminal.Count)},
-			{"Tranquility", optional(w.Tranquility, strconv.Itoa)}, {"Persistent errors", optional(w.PersistentErrors, terminal.Count)},
-		} {
-			if x.value != "" {
-				t.Row(x.name, x.value)
-			}
-		}
+		t.RowIfSet("Progress", text(w.Progress))
+		t.RowIfSet("Queue", optional(w.QueueLength, terminal.Count))
+		t.RowIfSet("Tranquility", optional(w.Tranquility, strconv.Itoa))
+		t.RowIfSet("Persistent errors", optional(w.PersistentErrors, terminal.Count))
 		t.Row("Errors", terminal.Count(w.Errors))
 		if w.LastError != nil {
 			t.Row("Last error", terminal.Bad(w.LastError.Message+", "+p.Ago(w.LastError.SecsAgo)))
@@ -179,12 +175,9 @@ such as 7d, or off.`,
 
 func variableNames(c *command.CLI, cmd *cobra.Command) ([]cobra.Completion, error) {
 	m, err := command.Fetch(c, cmd, adminclient.GetWorkerVariable(adminv2.WhichVariable{}).With("node", "*"))
-	if err != nil {
-		return nil, err
-	}
 	names := map[string]string{}
 	for _, variables := range m.Success {
 		maps.Copy(names, variables)
 	}
-	return slices.Sorted(maps.Keys(names)), nil
+	return slices.Sorted(maps.Keys(names)), err
 }

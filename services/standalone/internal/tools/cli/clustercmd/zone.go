@@ -79,14 +79,11 @@ which may be 0 or off.`,
 
 // printLimits prints the bandwidth limits of the given zones, or of all zones if none is given.
 func printLimits(p *terminal.Page, all []adminv2.ZoneLimit, zones ...string) {
-	none := true
+	all = slices.DeleteFunc(all, func(l adminv2.ZoneLimit) bool { return len(zones) > 0 && !slices.Contains(zones, l.Zone) })
 	for _, l := range all {
-		if len(zones) == 0 || slices.Contains(zones, l.Zone) {
-			printLimit(p, l)
-			none = false
-		}
+		printLimit(p, l)
 	}
-	if none {
+	if len(all) == 0 {
 		p.Line("Background work is not limited")
 	}
 }

@@ -141,6 +141,11 @@ func (c *CLI) Confirm(cmd *cobra.Command, question string) error {
 	return UsageError(terminal.Confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), question))
 }
 
+// Confirms returns the PreRunE of a command that begins with a fixed question.
+func (c *CLI) Confirms(question string) Action {
+	return func(cmd *cobra.Command, _ []string) error { return c.Confirm(cmd, question) }
+}
+
 // Dangerous adds the flag --yes to a command that calls Confirm.
 func (c *CLI) Dangerous(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "do not ask for confirmation")

@@ -36,12 +36,11 @@ func keyCreate(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a key and print its secret", Args: cobra.ExactArgs(1),
 		Example: "  hangar key create phone\n  hangar key create backup --create-bucket --expires-in 1y\n  hangar key create app --bucket photos --prefix incoming/ --write",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in := adminv2.KeyChange{Name: &args[0]}
 			if buckets {
 				in.Allow = &adminv2.KeyPermChange{CreateBucket: true}
 			}
-			var err error
 			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
@@ -127,12 +126,11 @@ func keySet(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "set KEY", Short: "Change the name or the expiry of a key", Args: cobra.ExactArgs(1),
 		Example: "  hangar key set phone --expires-in 30d\n  hangar key set phone --name old-phone --never-expires",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in := adminv2.KeyChange{NeverExpires: e.never}
 			if name != "" {
 				in.Name = &name
 			}
-			var err error
 			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
@@ -193,9 +191,7 @@ func printKey(p *terminal.Page, k adminv2.KeyInfo) {
 	t.Row("Created", p.Since(k.Created))
 	t.Row("State", keyState(p, k.Expiration, k.Expired, k.Disabled))
 	addUseRows(p, t, k)
-	if k.Parent != "" {
-		t.Row("Acts as", k.Parent)
-	}
+	t.RowIfSet("Acts as", k.Parent)
 	may := "no"
 	if k.Permissions.CreateBucket {
 		may = "yes"

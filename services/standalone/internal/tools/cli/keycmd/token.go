@@ -34,9 +34,8 @@ func tokenCreate(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a token and print it, once", Args: cobra.ExactArgs(1),
 		Example: "  hangar admin-token create monitoring --scope GetClusterHealth,GetClusterStatus --expires-in 1y\n  hangar admin-token create colleague --scope '*'",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			in := adminv2.TokenChange{Name: &args[0], Scope: &scope}
-			var err error
 			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}
@@ -88,9 +87,7 @@ func printNewToken(p *terminal.Page, k adminv2.NewToken) {
 	t := terminal.NewTable()
 	t.Row(terminal.Strong("Token"), k.Name)
 	t.Row("ID", tokenID(k.ID))
-	if k.SecretToken != "" {
-		t.Row("Secret", k.SecretToken)
-	}
+	t.RowIfSet("Secret", k.SecretToken)
 	t.Row("Created", created(p, k.Created))
 	t.Row("State", expires(p, k.Expiration, k.Expired))
 	t.Row("Scope", strings.Join(k.Scope, ", "))
@@ -135,7 +132,7 @@ func tokenSet(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "set TOKEN", Short: "Change the scope, name or expiry of a token", Args: cobra.ExactArgs(1),
 		Example: "  hangar admin-token set monitoring --scope GetClusterHealth --expires-in 30d",
-		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, _ []string) error {
+		RunE: command.On(c.FindAdminToken, func(cmd *cobra.Command, id string, _ []string) (err error) {
 			in := adminv2.TokenChange{NeverExpires: e.never}
 			if name != "" {
 				in.Name = &name
@@ -143,7 +140,6 @@ func tokenSet(c *command.CLI) *cobra.Command {
 			if cmd.Flags().Changed("scope") {
 				in.Scope = &scope
 			}
-			var err error
 			if in.Expiration, err = e.moment(time.Now()); err != nil {
 				return err
 			}

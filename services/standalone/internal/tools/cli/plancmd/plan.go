@@ -4,7 +4,6 @@ package plancmd
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -82,9 +81,7 @@ A node is written as its zone (optional) and the sizes of its disks:
 				if err != nil {
 					return err
 				}
-				e := json.NewEncoder(cmd.OutOrStdout())
-				e.SetIndent("", "  ")
-				return e.Encode(summary)
+				return terminal.WriteJSON(cmd.OutOrStdout(), summary, "  ")
 			}
 			p := c.Page(cmd)
 			if err := printForecast(p, cluster, forecast); err != nil {

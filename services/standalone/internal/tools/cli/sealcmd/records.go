@@ -47,13 +47,11 @@ func sealReject(c *command.CLI) *cobra.Command {
 versions that this machine knows. Records that were never valid are deleted, except
 that a bucket is kept, without permissions and settings.`,
 		Example: "  hangar seal reject",
+		PreRunE: c.Confirms("Discard the refused records?"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := adminv2.SealKeyChange{Action: adminv2.RejectRecords}
 			if len(args) > 0 {
 				in.Key = args[0]
-			}
-			if err := c.Confirm(cmd, "Discard the refused records?"); err != nil {
-				return err
 			}
 			return command.Report(c, cmd, adminclient.ChangeSealKey(in), "The refused records are overwritten")
 		},

@@ -85,10 +85,8 @@ func sealReset(c *command.CLI) *cobra.Command {
 		Use: "reset", Short: "Continue with a new root key after all root keys were lost", Args: cobra.NoArgs, Example: "  hangar seal reset",
 		Long: `Start the servers with a new root key first. Nothing is deleted: if you find an old
 root key later, add it to the key file, and all data is readable again.`,
+		PreRunE: c.Confirms("Continue without the old keys, so that encrypted objects and secret keys stay unreadable?"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := c.Confirm(cmd, "Continue without the old keys, so that encrypted objects and secret keys stay unreadable?"); err != nil {
-				return err
-			}
 			return command.Report(c, cmd, adminclient.ChangeSealKey(adminv2.SealKeyChange{Action: adminv2.ResetSealKeys}), "The cluster has new keys. Give each access key a new secret: hangar key rotate KEY --keep 0")
 		},
 	})
