@@ -57,7 +57,8 @@ func getBucketInfo(c call) (info adminv2.BucketInfo, err error) {
 		return info, catalog.NoSuchBucket(value)
 	}
 	info = wire.DescribeBucket(v, b)
-	return info, c.s.count(c.ctx, b.ID, &info)
+	err = c.s.count(c.ctx, b.ID, &info)
+	return info, err
 }
 
 // findBucket finds the bucket with an id or a global alias, else the one bucket whose id
