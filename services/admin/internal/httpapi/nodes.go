@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -90,16 +91,11 @@ func getNodeInfo(c call) (adminv2.PerNode[adminv2.NodeInfo], error) {
 	return look(c, func(n ops.Node) adminv2.NodeInfo {
 		s := c.s.describe(n, v)
 		info := adminv2.NodeInfo{
-			NodeID: adminv2.Node(n.ID), GarageVersion: wire.GarageVersion(n.Version), Version: n.Version, GarageFeatures: features, RustVersion: "-", DBEngine: "none", Service: n.Service, Zone: n.Zone,
+			NodeID: adminv2.Node(n.ID), GarageVersion: wire.GarageVersion(n.Version), Version: n.Version, GarageFeatures: features, RustVersion: "-", Service: n.Service, Zone: n.Zone,
 			ConnectionParameters: adminv2.ConnectionParameters{Region: v.Cluster.Region, S3Endpoint: c.s.publicS3, PathStyle: c.s.publicS3 != ""},
 			Addr:                 s.Addr, IsUp: s.IsUp, Role: s.Role, Draining: s.Draining, DataPartition: s.DataPartition, MetadataPartition: s.MetadataPartition,
 		}
-		if n.Hostname != "" {
-			info.Hostname = &n.Hostname
-		}
-		if engine, ok := engines[n.Service]; ok {
-			info.DBEngine = engine
-		}
+		info.Hostname, info.DBEngine = wire.NilIfZero(n.Hostname), cmp.Or(engines[n.Service], "none")
 		if !n.Started.IsZero() {
 			info.StartedAt = &n.Started
 		}
@@ -214,11 +210,7 @@ func connectClusterNodes(c call, in []string) ([]adminv2.Connected, error) {
 		} else if !slices.ContainsFunc(c.s.ops.Nodes(), func(n ops.Node) bool { return n.ID == parsed && n.Up }) {
 			why = "the node is unknown; it joins automatically once it is started with the address of this cluster's NATS server"
 		}
-		answer := adminv2.Connected{Success: why == ""}
-		if why != "" {
-			answer.Error = &why
-		}
-		out = append(out, answer)
+		out = append(out, adminv2.Connected{Success: why == "", Error: wire.NilIfZero(why)})
 	}
 	return out, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/iam"
+	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -111,7 +112,7 @@ func addAccount(c *call) (any, error) {
 		return nil, fault.New(fault.Invalid, "a user can create at most %d service accounts: remove some first", maxOwnAccounts)
 	}
 	set := iam.ServiceAccount{Name: &in.Name, Expiration: normalizeExpiry(in.Expiration), Limit: &limit}
-	set.Secret, set.Description = nilIfEmpty(in.SecretKey), nilIfEmpty(cmp.Or(in.Description, in.Comment))
+	set.Secret, set.Description = wire.NilIfZero(in.SecretKey), wire.NilIfZero(cmp.Or(in.Description, in.Comment))
 	if err := c.checkAccountSize(set); err != nil {
 		return nil, err
 	}
@@ -140,7 +141,7 @@ func updateAccount(c *call) (any, error) {
 		return nil, err
 	}
 	set := iam.ServiceAccount{Expiration: normalizeExpiry(in.NewExpiration)}
-	set.Secret, set.Name, set.Description = nilIfEmpty(in.NewSecretKey), nilIfEmpty(in.NewName), nilIfEmpty(in.NewDescription)
+	set.Secret, set.Name, set.Description = wire.NilIfZero(in.NewSecretKey), wire.NilIfZero(in.NewName), wire.NilIfZero(in.NewDescription)
 	if in.NewStatus != "" {
 		use, err := parseStatus(in.NewStatus)
 		if err != nil {
@@ -237,11 +238,4 @@ func listAccountsOfAll(c *call) (any, error) {
 		all[user] = keys{ServiceAccounts: accounts}
 	}
 	return all, nil
-}
-
-func nilIfEmpty(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
 }

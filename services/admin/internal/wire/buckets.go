@@ -12,7 +12,7 @@ import (
 )
 
 func describeCORS(r setting.CORSRule) adminv2.CORSRule {
-	return adminv2.CORSRule{ID: nilIfZero(r.ID), AllowedOrigin: r.AllowedOrigins, AllowedMethod: r.AllowedMethods, AllowedHeader: NonNil(r.AllowedHeaders), ExposeHeader: NonNil(r.ExposeHeaders), MaxAgeSeconds: r.MaxAgeSeconds}
+	return adminv2.CORSRule{ID: NilIfZero(r.ID), AllowedOrigin: r.AllowedOrigins, AllowedMethod: r.AllowedMethods, AllowedHeader: NonNil(r.AllowedHeaders), ExposeHeader: NonNil(r.ExposeHeaders), MaxAgeSeconds: r.MaxAgeSeconds}
 }
 
 // DescribeBucket writes a bucket, without what is counted of it.
@@ -22,7 +22,7 @@ func DescribeBucket(v *control.View, b *catalog.Bucket) adminv2.BucketInfo {
 		Quotas: adminv2.BucketQuotas{MaxSize: b.MaxBytes, MaxObjects: b.MaxObjects}, Settings: b.Settings, Public: analyzer.Public(v, b),
 	}
 	if w := b.Website; w != nil {
-		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, ErrorDocument: nilIfZero(w.ErrorDocument), RoutingRules: describeRouting(w.Rules)}
+		info.WebsiteAccess, info.WebsiteConfig = true, &adminv2.WebsiteConfig{IndexDocument: w.IndexDocument, ErrorDocument: NilIfZero(w.ErrorDocument), RoutingRules: describeRouting(w.Rules)}
 	}
 	for _, r := range b.Lifecycle {
 		info.LifecycleRules = append(info.LifecycleRules, describeLifecycle(&r))

@@ -27,12 +27,7 @@ func DescribeNode(n ops.Node, now time.Time) adminv2.NodeStatus {
 	if n.Up && (n.Service == ops.ServiceGateway || n.Service == ops.ServiceAdmin) {
 		s.Role = &adminv2.AssignedRole{ID: n.ID.Long(), Service: n.Service, Zone: n.Zone, Tags: []string{}}
 	}
-	if n.Addr != "" {
-		s.Addr = &n.Addr
-	}
-	if n.Hostname != "" {
-		s.Hostname = &n.Hostname
-	}
+	s.Addr, s.Hostname = NilIfZero(n.Addr), NilIfZero(n.Hostname)
 	if n.Version != "" {
 		s.Version, s.GarageVersion = n.Version, new(GarageVersion(n.Version))
 	}

@@ -17,9 +17,7 @@ func parametersJSON(n int) *adminv2.LayoutParameters {
 
 // DescribeLayout writes a layout and what is staged; both may be nil.
 func DescribeLayout(l *catalog.Layout, staged *catalog.StagedLayout) adminv2.ClusterLayout {
-	if l == nil {
-		l = &catalog.Layout{}
-	}
+	l = cmp.Or(l, &catalog.Layout{})
 	out := adminv2.ClusterLayout{
 		Version: l.Version, Roles: []adminv2.LayoutRole{}, Parameters: parametersJSON(l.ZoneRedundancy), StagedRoleChanges: []adminv2.StagedRole{},
 	}
@@ -55,22 +53,17 @@ func DescribeLayout(l *catalog.Layout, staged *catalog.StagedLayout) adminv2.Clu
 	for _, b := range staged.Bystanders {
 		change := adminv2.StagedRole{ID: b.ID, Remove: b.Removed}
 		if !b.Removed {
-			change.Zone, change.Tags, change.Capacity = &b.Zone, NonNil(b.Tags), new(nilIfZero(b.CapacityBytes))
+			change.Zone, change.Tags, change.Capacity = &b.Zone, NonNil(b.Tags), new(NilIfZero(b.CapacityBytes))
 		}
 		out.StagedRoleChanges = append(out.StagedRoleChanges, change)
 	}
 	slices.SortFunc(out.StagedRoleChanges, func(a, b adminv2.StagedRole) int { return cmp.Compare(a.ID, b.ID) })
 	if staged.ZoneRedundancy != nil || staged.PartitionBits != 0 || staged.Copies != 0 || staged.MetaCopies != 0 {
-		out.StagedParameters = parametersJSON(l.ZoneRedundancy)
-	}
-	if staged.ZoneRedundancy != nil {
-		out.StagedParameters = parametersJSON(*staged.ZoneRedundancy)
+		out.StagedParameters = parametersJSON(*cmp.Or(staged.ZoneRedundancy, &l.ZoneRedundancy))
+		out.StagedParameters.Copies, out.StagedParameters.MetadataCopies = staged.Copies, staged.MetaCopies
 	}
 	if staged.PartitionBits != 0 {
 		out.StagedParameters.Partitions = 1 << staged.PartitionBits
-	}
-	if out.StagedParameters != nil {
-		out.StagedParameters.Copies, out.StagedParameters.MetadataCopies = staged.Copies, staged.MetaCopies
 	}
 	return out
 }

@@ -8,15 +8,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 
-// nilIfZero returns a pointer to v, or nil if v is the zero value.
-func nilIfZero[T comparable](v T) *T {
-	var zero T
-	if v == zero {
-		return nil
-	}
-	return &v
-}
-
 // FirstNamesOf returns the fields of a lifecycle rule under the names that the first release used.
 func FirstNamesOf(r *setting.LifecycleRule) adminv2.FirstNames {
 	return adminv2.FirstNames{ID: r.ID, Status: r.Status(), Filter: adminv2.FirstFilter{Prefix: r.Prefix}, Abort: adminv2.FirstAbort{DaysAfterInitiation: r.AbortUploadsAfterDays}}
@@ -24,7 +15,7 @@ func FirstNamesOf(r *setting.LifecycleRule) adminv2.FirstNames {
 
 func describeLifecycle(r *setting.LifecycleRule) adminv2.LifecycleRule {
 	out := adminv2.LifecycleRule{ID: r.ID, Status: r.Status(), FirstNames: FirstNamesOf(r)}
-	f := adminv2.LifecycleConditions{Prefix: nilIfZero(r.Prefix), LargerThan: r.LargerThan, SmallerThan: r.SmallerThan}
+	f := adminv2.LifecycleConditions{Prefix: NilIfZero(r.Prefix), LargerThan: r.LargerThan, SmallerThan: r.SmallerThan}
 	conditions := len(r.Tags)
 	for _, t := range r.Tags {
 		f.Tags = append(f.Tags, adminv2.LifecycleTag(t))
@@ -37,8 +28,8 @@ func describeLifecycle(r *setting.LifecycleRule) adminv2.LifecycleRule {
 	if out.Filter = (&adminv2.LifecycleFilter{Prefix: f.Prefix, LifecycleConditions: f}); conditions > 1 {
 		out.Filter = &adminv2.LifecycleFilter{And: &f}
 	}
-	out.Expiration = nilIfZero(adminv2.LifecycleExpiration{Days: nilIfZero(r.ExpireAfterDays), Date: nilIfZero(r.ExpireAt), Markers: r.ExpireMarkers})
-	out.Noncurrent = nilIfZero(adminv2.NoncurrentLifecycle{Days: nilIfZero(r.NoncurrentDays), Keep: nilIfZero(r.KeepNoncurrent)})
+	out.Expiration = NilIfZero(adminv2.LifecycleExpiration{Days: NilIfZero(r.ExpireAfterDays), Date: NilIfZero(r.ExpireAt), Markers: r.ExpireMarkers})
+	out.Noncurrent = NilIfZero(adminv2.NoncurrentLifecycle{Days: NilIfZero(r.NoncurrentDays), Keep: NilIfZero(r.KeepNoncurrent)})
 	if r.AbortUploadsAfterDays > 0 {
 		out.Abort = &adminv2.LifecycleAbort{DaysAfterInitiation: r.AbortUploadsAfterDays}
 	}
@@ -51,8 +42,8 @@ const defaultRedirect = http.StatusMovedPermanently
 func describeRouting(rules []setting.RoutingRule) []adminv2.RoutingRule {
 	out := make([]adminv2.RoutingRule, len(rules))
 	for i, r := range rules {
-		out[i].Redirect = adminv2.RoutingRedirect{Host: nilIfZero(r.To.Host), Code: new(cmp.Or(r.To.Code, defaultRedirect)), Protocol: nilIfZero(r.To.Protocol), KeyPrefix: r.To.KeyPrefix, Key: r.To.Key}
-		out[i].Condition = nilIfZero(adminv2.RoutingCondition{ErrorCode: nilIfZero(r.ErrorCode), Prefix: nilIfZero(r.KeyPrefix)})
+		out[i].Redirect = adminv2.RoutingRedirect{Host: NilIfZero(r.To.Host), Code: new(cmp.Or(r.To.Code, defaultRedirect)), Protocol: NilIfZero(r.To.Protocol), KeyPrefix: r.To.KeyPrefix, Key: r.To.Key}
+		out[i].Condition = NilIfZero(adminv2.RoutingCondition{ErrorCode: NilIfZero(r.ErrorCode), Prefix: NilIfZero(r.KeyPrefix)})
 	}
 	return out
 }

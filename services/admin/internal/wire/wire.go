@@ -9,3 +9,12 @@ func NonNil[T any](s []T) []T {
 	}
 	return s
 }
+
+// NilIfZero returns a pointer to v, or nil for the zero value.
+func NilIfZero[T comparable](v T) *T {
+	var zero T
+	if v == zero {
+		return nil
+	}
+	return &v
+}

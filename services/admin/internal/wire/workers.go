@@ -11,7 +11,7 @@ import (
 func DescribeWorker(w nodeapi.Worker, now time.Time) adminv2.WorkerInfo {
 	info := adminv2.WorkerInfo{
 		ID: w.ID, Name: w.Name, State: adminv2.WorkerState{State: w.State, Rest: w.Rest}, Errors: w.Errors, ConsecutiveErrors: w.ConsecutiveErrors,
-		Progress: nilIfZero(w.Progress), Tranquility: w.Tranquility, QueueLength: w.QueueLength, PersistentErrors: w.PersistentErrors, Freeform: NonNil(w.Notes),
+		Progress: NilIfZero(w.Progress), Tranquility: w.Tranquility, QueueLength: w.QueueLength, PersistentErrors: w.PersistentErrors, Freeform: NonNil(w.Notes),
 	}
 	if !w.NextRun.IsZero() {
 		info.NextRun = &w.NextRun
