@@ -14,36 +14,34 @@ const clockTolerance = 15 * time.Second
 // clockSkewWarnings returns a warning for each host whose clock differs from the median of all live
 // processes.
 func (f *fleet) clockSkewWarnings() (warnings []string) {
-	type reading struct {
-		host  string
-		ahead time.Duration
-	}
-	var all []reading
+	var all []sighting
 	now := time.Now()
 	f.mu.Lock()
 	for _, s := range f.seen {
 		if !s.node.Clock.IsZero() && s.up(now) {
-			all = append(all, reading{s.node.Hostname, s.ahead})
+			all = append(all, s)
 		}
 	}
 	f.mu.Unlock()
 	if len(all) == 0 {
 		return nil
 	}
-	slices.SortFunc(all, func(a, b reading) int { return cmp.Or(cmp.Compare(a.ahead, b.ahead), cmp.Compare(a.host, b.host)) })
+	slices.SortFunc(all, func(a, b sighting) int {
+		return cmp.Or(cmp.Compare(a.ahead, b.ahead), cmp.Compare(a.node.Hostname, b.node.Hostname))
+	})
 	middle := all[len(all)/2].ahead
 	named := map[string]bool{}
 	for _, r := range all {
 		off := (r.ahead - middle).Round(time.Second)
-		if off.Abs() <= clockTolerance || named[r.host] {
+		if off.Abs() <= clockTolerance || named[r.node.Hostname] {
 			continue
 		}
-		named[r.host] = true
+		named[r.node.Hostname] = true
 		word := "ahead of"
 		if off < 0 {
 			word = "behind"
 		}
-		warnings = append(warnings, fmt.Sprintf("the clock of %s is %s %s that of most processes: synchronize it with NTP", r.host, off.Abs(), word))
+		warnings = append(warnings, fmt.Sprintf("the clock of %s is %s %s that of most processes: synchronize it with NTP", r.node.Hostname, off.Abs(), word))
 	}
 	return warnings
 }

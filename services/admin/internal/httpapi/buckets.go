@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/analyzer"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -106,11 +105,7 @@ func createBucket(c call, in adminv2.NewBucket) (none adminv2.BucketInfo, _ erro
 			return none, catalog.ValidBucketName(name)
 		}
 	}
-	var local *buckets.LocalAlias
-	if l := in.LocalAlias; l != nil {
-		local = &buckets.LocalAlias{KeyID: l.AccessKeyID, Name: l.Alias, Allow: catalog.Permission(l.Allow)}
-	}
-	b, receipt, err := c.s.ops.Buckets.CreateBucket(c.ctx, name, local)
+	b, receipt, err := c.s.ops.Buckets.CreateBucket(c.ctx, name, in.LocalAlias)
 	if err != nil {
 		return none, err
 	}

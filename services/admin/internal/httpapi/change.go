@@ -85,10 +85,7 @@ func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.Skip
 		return none, err
 	}
 	skipped, receipt, err := c.s.ops.Layouts.SkipDead(c.ctx, version)
-	if err := c.applied(receipt, err); err != nil {
-		return none, err
-	}
-	return adminv2.SkippedNodes{AckUpdated: adminv2.Nodes(skipped.Nodes), SyncUpdated: adminv2.Nodes(skipped.Copies)}, nil
+	return skipped, c.applied(receipt, err)
 }
 
 func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.ClusterLayout, _ error) {

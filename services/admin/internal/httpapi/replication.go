@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/openapi"
-	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
 	"hangar.example/hangar.git/services/admin/internal/wire"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -85,7 +84,7 @@ func setReplicationTarget(c call, id object.BucketID, in adminv2.ReplicationTarg
 }
 
 func compareReplicationTarget(c call, id object.BucketID, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {
-	return done, c.applied(c.s.ops.Remotes.CompareRemote(c.ctx, id, in.Name, remotes.ComparisonOrder{Resolve: catalog.Resolution(in.Resolve), RestoredFrom: in.RestoredFrom}))
+	return done, c.applied(c.s.ops.Remotes.CompareRemote(c.ctx, id, in))
 }
 
 func removeReplicationTarget(c call, id object.BucketID, in adminv2.ReplicationTargetName) (done adminv2.Done, _ error) {

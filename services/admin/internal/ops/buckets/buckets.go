@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/notifications"
 	"hangar.example/hangar.git/services/admin/internal/ops/remotes"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -51,12 +52,6 @@ const (
 	cleanupTimeout = 10 * time.Second
 )
 
-// LocalAlias is a name for a key's own use, with rights for that key.
-type LocalAlias struct {
-	KeyID, Name string
-	Allow       catalog.Permission
-}
-
 // DefaultSettings are those with which a bucket begins that is not made over S3.
 func (o *Ops) DefaultSettings() (s setting.Settings) {
 	if o.ACLs {
@@ -66,7 +61,7 @@ func (o *Ops) DefaultSettings() (s setting.Settings) {
 }
 
 // CreateBucket makes a bucket with a global name, a local one, both or none.
-func (o *Ops) CreateBucket(ctx context.Context, name string, local *LocalAlias) (*catalog.Bucket, ops.Receipt, error) {
+func (o *Ops) CreateBucket(ctx context.Context, name string, local *adminv2.NewBucketAlias) (*catalog.Bucket, ops.Receipt, error) {
 	in := control.NewBucket{Name: name, Settings: o.DefaultSettings()}
 	if name != "" {
 		if err := o.NameFits(ctx, "", name); err != nil {
@@ -74,17 +69,17 @@ func (o *Ops) CreateBucket(ctx context.Context, name string, local *LocalAlias) 
 		}
 	}
 	if local != nil {
-		if err := o.localNameFree(ctx, *local); err != nil {
+		if err := o.localNameFree(ctx, local.AccessKeyID, local.Alias); err != nil {
 			return nil, ops.Receipt{}, err
 		}
-		if local.Allow != (catalog.Permission{}) {
-			in.Keys = map[string]catalog.Permission{local.KeyID: local.Allow}
+		if allow := catalog.Permission(local.Allow); allow != (catalog.Permission{}) {
+			in.Keys = map[string]catalog.Permission{local.AccessKeyID: allow}
 		}
 	}
 	in.Keys = o.ownedToo(in.Keys)
 	b, rev, err := o.Store.CreateBucket(ctx, in)
 	if err == nil && local != nil {
-		rev, err = o.Store.AddLocalAlias(ctx, b.ID, local.KeyID, local.Name)
+		rev, err = o.Store.AddLocalAlias(ctx, b.ID, local.AccessKeyID, local.Alias)
 	}
 	receipt, err := o.Done(ctx, rev, err)
 	return b, receipt, err
@@ -119,20 +114,20 @@ func (o *Ops) NameFits(ctx context.Context, keyID, name string) error {
 
 // localNameFree looks before the bucket is made whether its local name can be
 // given, so that a refusal leaves no bucket behind.
-func (o *Ops) localNameFree(ctx context.Context, l LocalAlias) error {
-	if err := o.NameFits(ctx, l.KeyID, l.Name); err != nil {
+func (o *Ops) localNameFree(ctx context.Context, keyID, name string) error {
+	if err := o.NameFits(ctx, keyID, name); err != nil {
 		return err
 	}
-	k, err := o.Store.Key(ctx, l.KeyID)
+	k, err := o.Store.Key(ctx, keyID)
 	if err != nil {
 		return err
 	}
-	id, ok := k.Aliases[l.Name]
+	id, ok := k.Aliases[name]
 	if !ok {
 		return nil
 	}
 	if _, _, err := o.Store.Bucket(ctx, id); err == nil {
-		return fault.Wrap(fault.AlreadyExists, catalog.ErrNameTaken, "%q", l.Name)
+		return fault.Wrap(fault.AlreadyExists, catalog.ErrNameTaken, "%q", name)
 	} else if !fault.Is(err, fault.NotFound) {
 		return err
 	}

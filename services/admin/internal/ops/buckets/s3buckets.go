@@ -33,7 +33,7 @@ func (s S3Buckets) Create(ctx context.Context, keyID, name string, settings ...s
 	if !access.MayCreateBucket(k, name) || k.Expired(s.Now()) {
 		return object.BucketID{}, fault.New(fault.Denied, "key %s may not create buckets", keyID)
 	}
-	if err := s.localNameFree(ctx, LocalAlias{KeyID: keyID, Name: name}); err != nil {
+	if err := s.localNameFree(ctx, keyID, name); err != nil {
 		return object.BucketID{}, err
 	}
 	in := control.NewBucket{Name: name}

@@ -37,17 +37,10 @@ func (o *Ops) Abort(ctx context.Context, version uint64) (ops.Receipt, error) {
 	return o.Settle(ctx, rev)
 }
 
-// Skipped says which nodes nothing is waited for any more.
-type Skipped struct {
-	// Nodes were skipped now; Copies are those of them that were to take blocks
-	// over.
-	Nodes, Copies []object.NodeID
-}
-
 // SkipDead declares the nodes dead that a change under way waits for and that
 // are down. It is refused when some partition of blocks would be left without a
 // majority of members that have everything: then only the way back is safe.
-func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r ops.Receipt, err error) {
+func (o *Ops) SkipDead(ctx context.Context, version uint64) (out adminv2.SkippedNodes, r ops.Receipt, err error) {
 	l, _, err := o.Store.Layout(ctx)
 	switch {
 	case err != nil:
@@ -58,6 +51,7 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r ops.
 	if err := o.Fleet.Refresh(ctx, nodeapi.Quiet); err != nil { // who was not heard of yet is not dead
 		return out, r, err
 	}
+	var dead, receivers []object.NodeID // receivers are the dead nodes that were to take over blocks
 	up := o.NodesUp()
 	for _, s := range catalog.StorageServices {
 		if !l.Ring(s).Joint() {
@@ -65,23 +59,23 @@ func (o *Ops) SkipDead(ctx context.Context, version uint64) (out Skipped, r ops.
 		}
 		for _, n := range l.Ring(s).Nodes {
 			if !up[n] && !slices.Contains(l.Change.Skip, n) {
-				out.Nodes = append(out.Nodes, n)
+				dead = append(dead, n)
 			}
 		}
 	}
 	for p := range l.Blocks.Assign {
 		for _, n := range l.Blocks.Gains(layout.Partition(p)) {
-			if slices.Contains(out.Nodes, n) && !slices.Contains(out.Copies, n) {
-				out.Copies = append(out.Copies, n)
+			if slices.Contains(dead, n) && !slices.Contains(receivers, n) {
+				receivers = append(receivers, n)
 			}
 		}
 	}
-	_, rev, err := o.Store.SkipNodes(ctx, version, out.Nodes, func(l *catalog.Layout) error {
+	_, rev, err := o.Store.SkipNodes(ctx, version, dead, func(l *catalog.Layout) error {
 		return fault.Wrap(fault.Conflict, coordinator.Risk(&l.Blocks, l.Change.Skip),
 			"skipping these nodes is not safe: bring them back, or abort the change")
 	})
 	r, err = o.Done(ctx, rev, err)
-	return out, r, err
+	return adminv2.SkippedNodes{AckUpdated: adminv2.Nodes(dead), SyncUpdated: adminv2.Nodes(receivers)}, r, err
 }
 
 // SetConsistency changes what reads and writes wait for.

@@ -314,18 +314,11 @@ func (o *Ops) RemoveRemote(ctx context.Context, id object.BucketID, name string,
 	return receipt, err
 }
 
-// ComparisonOrder holds the options for comparing a bucket with a replication target. The zero
-// value requests an ordinary comparison.
-type ComparisonOrder struct {
-	Resolve catalog.Resolution
-	// RestoredFrom is the start time of the backup from which the bucket is being restored.
-	RestoredFrom time.Time
-}
-
 // CompareRemote requests a full comparison of a bucket with a target, which also repairs the
 // differences. Errors: NotFound, Conflict, Invalid.
-func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, name string, order ComparisonOrder) (ops.Receipt, error) {
-	switch order.Resolve {
+func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, order adminv2.ReplicationTargetName) (ops.Receipt, error) {
+	resolve := catalog.Resolution(order.Resolve)
+	switch resolve {
 	case "":
 	case catalog.Fetch, catalog.Force: // older gateways would run an ordinary comparison
 		if err := o.Require(ctx, feature.Identities, "Fetching or overwriting newer data of a target"); err != nil {
@@ -335,11 +328,11 @@ func (o *Ops) CompareRemote(ctx context.Context, id object.BucketID, name string
 		return ops.Receipt{}, fault.New(fault.Invalid, "resolve must be %s, %s or absent", catalog.Fetch, catalog.Force)
 	}
 	_, rev, err := o.Store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
-		r, err := findRemote(b, name)
+		r, err := findRemote(b, order.Name)
 		if err != nil {
 			return err
 		}
-		if r.Compare(order.Resolve); !order.RestoredFrom.IsZero() { // also for a target without rules, because rules may be added again
+		if r.Compare(resolve); !order.RestoredFrom.IsZero() { // also for a target without rules, because rules may be added again
 			r.RestoredFrom, r.RestoredRound = order.RestoredFrom.UTC(), r.Round
 		} else if len(b.RulesFor(r.ID)) == 0 {
 			return fault.New(fault.Conflict, "no rule of the bucket names the target %s: add a rule with hangar replicate add", r.Name)

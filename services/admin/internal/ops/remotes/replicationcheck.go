@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/replication"
@@ -28,7 +29,7 @@ func (o *Ops) CheckedRemoteStatus(ctx context.Context, b *catalog.Bucket, r *cat
 		return s, err
 	}
 	s.Pending = true
-	_, err = o.CompareRemote(ctx, b.ID, r.ID, ComparisonOrder{})
+	_, err = o.CompareRemote(ctx, b.ID, adminv2.ReplicationTargetName{Name: r.ID})
 	return s, err
 }
 

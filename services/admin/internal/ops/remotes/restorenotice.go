@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
@@ -24,7 +25,7 @@ func (o *Ops) NoteRestore(ctx context.Context, n adminapi.RestoreNotice) error {
 			if r.RestoredRound != 0 && r.RestoredFrom.Before(from) && !o.reconciled(ctx, b, &r) {
 				from = r.RestoredFrom
 			}
-			if _, err := o.CompareRemote(ctx, id, r.Name, ComparisonOrder{RestoredFrom: from}); err != nil {
+			if _, err := o.CompareRemote(ctx, id, adminv2.ReplicationTargetName{Name: r.Name, RestoredFrom: from}); err != nil {
 				return err
 			}
 		}
