@@ -68,32 +68,24 @@ func (s *Server) trackers(change *adminv2.ChangeJSON) map[string]adminv2.UpdateT
 	return all
 }
 
-// version reads it; missing says what to give.
-func versionOf(a adminv2.AtVersion, missing string) (uint64, error) {
-	if a.Version == nil {
-		return 0, invalid(missing)
-	}
-	return *a.Version, nil
-}
+var errNoChangeVersion = invalid("specify the version of the running change")
 
 func clusterLayoutSkipDeadNodes(c call, in adminv2.SkipOrder) (none adminv2.SkippedNodes, _ error) {
-	version, err := versionOf(in.AtVersion, "specify the version of the running change")
-	if l := c.s.ops.View().Layout; err == nil && (l == nil || l.Change == nil) {
-		err = invalid("no layout change is under way")
+	if in.Version == nil {
+		return none, errNoChangeVersion
 	}
-	if err != nil {
-		return none, err
+	if l := c.s.ops.View().Layout; l == nil || l.Change == nil {
+		return none, invalid("no layout change is under way")
 	}
-	skipped, receipt, err := c.s.ops.Layouts.SkipDead(c.ctx, version)
+	skipped, receipt, err := c.s.ops.Layouts.SkipDead(c.ctx, *in.Version)
 	return skipped, c.applied(receipt, err)
 }
 
 func abortClusterLayoutChange(c call, in adminv2.AtVersion) (none adminv2.ClusterLayout, _ error) {
-	version, err := versionOf(in, "specify the version of the running change")
-	if err != nil {
-		return none, err
+	if in.Version == nil {
+		return none, errNoChangeVersion
 	}
-	if err := c.applied(c.s.ops.Layouts.Abort(c.ctx, version)); err != nil {
+	if err := c.applied(c.s.ops.Layouts.Abort(c.ctx, *in.Version)); err != nil {
 		return none, err
 	}
 	return getClusterLayout(c)

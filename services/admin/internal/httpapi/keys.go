@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -116,9 +117,7 @@ func createKey(c call, in adminv2.KeyChange) (none adminv2.KeyInfo, _ error) {
 	if err != nil {
 		return none, err
 	}
-	if change.Name == nil {
-		change.Name = new("Unnamed key")
-	}
+	change.Name = cmp.Or(change.Name, new("Unnamed key"))
 	k, receipt, err := c.s.ops.Keys.CreateKey(c.ctx, change)
 	return changedKey(c, k, true, receipt, err)
 }
@@ -131,9 +130,7 @@ func importKey(c call, in adminv2.KeyImport) (none adminv2.KeyInfo, _ error) {
 	if len(in.SecretAccessKey) < minSecret {
 		return none, invalid(fmt.Sprintf("a secret key has at least %d characters", minSecret))
 	}
-	if in.Name == nil {
-		in.Name = new("Imported key")
-	}
+	in.Name = cmp.Or(in.Name, new("Imported key"))
 	k, receipt, err := c.s.ops.Keys.ImportKey(c.ctx, in.AccessKeyID, in.SecretAccessKey, *in.Name, in.UnlessDeleted)
 	return changedKey(c, k, false, receipt, err)
 }

@@ -107,23 +107,18 @@ func previewClusterLayoutChanges(c call, _ nothing) (adminv2.LayoutPreview, erro
 		return adminv2.LayoutPreview{}, err
 	}
 	next := c.s.describeLayout(&p.Layout, nil)
-	return adminv2.LayoutPreview{Message: p.Message, NewLayout: &next, Statistics: c.s.describeComputation(&p), Moves: wire.DescribeMoves(p.Moves), Services: wire.DescribeSpace(p.Space), Outlook: wire.DescribeOutlook(&p.Outlook)}, nil
+	return adminv2.LayoutPreview{Message: p.Message, NewLayout: &next, Statistics: wire.DescribeComputation(&p), Moves: wire.DescribeMoves(p.Moves), Services: wire.DescribeSpace(p.Space), Outlook: wire.DescribeOutlook(&p.Outlook)}, nil
 }
 
 func applyClusterLayout(c call, in adminv2.AtVersion) (none adminv2.AppliedLayout, _ error) {
-	version, err := versionOf(in, "specify the new version: the current version plus one")
-	if err != nil {
-		return none, err
+	if in.Version == nil {
+		return none, invalid("specify the new version: the current version plus one")
 	}
-	p, receipt, err := c.s.ops.Layouts.Apply(c.ctx, version)
+	p, receipt, err := c.s.ops.Layouts.Apply(c.ctx, *in.Version)
 	if err := c.applied(receipt, err); err != nil {
 		return none, err
 	}
-	return adminv2.AppliedLayout{Message: wire.NonNil(p.Message), Layout: presentLayout(c), Statistics: c.s.describeComputation(&p)}, nil
-}
-
-func (s *Server) describeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
-	return wire.DescribeComputation(p, p.Layout.Blocks.Copies())
+	return adminv2.AppliedLayout{Message: wire.NonNil(p.Message), Layout: presentLayout(c), Statistics: wire.DescribeComputation(&p)}, nil
 }
 
 func revertClusterLayout(c call, _ nothing) (none adminv2.ClusterLayout, _ error) {

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"slices"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/wire"
@@ -11,13 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// leftOut makes the test of what is not asked for.
-func leftOut(f adminv2.WhichWorkers) func(nodeapi.Worker) bool {
-	return func(w nodeapi.Worker) bool {
-		return f.BusyOnly && w.State != nodeapi.Busy && w.State != nodeapi.Throttled || f.ErrorOnly && w.Errors == 0
-	}
-}
-
 func listWorkers(c call, in adminv2.WhichWorkers) (adminv2.PerNode[[]adminv2.WorkerInfo], error) {
 	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) ([]adminv2.WorkerInfo, error) {
 		list, err := r.Workers(ctx)
@@ -25,7 +17,10 @@ func listWorkers(c call, in adminv2.WhichWorkers) (adminv2.PerNode[[]adminv2.Wor
 			return nil, err
 		}
 		out := []adminv2.WorkerInfo{}
-		for _, w := range slices.DeleteFunc(list, leftOut(in)) {
+		for _, w := range list {
+			if in.BusyOnly && w.State != nodeapi.Busy && w.State != nodeapi.Throttled || in.ErrorOnly && w.Errors == 0 {
+				continue
+			}
 			out = append(out, wire.DescribeWorker(w, c.s.ops.Now()))
 		}
 		return out, nil

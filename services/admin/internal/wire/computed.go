@@ -19,12 +19,12 @@ const (
 )
 
 // DescribeComputation returns the statistics of the block assignment in a layout plan.
-func DescribeComputation(p *layouts.LayoutPlan, copies int) *adminv2.LayoutStatistics {
+func DescribeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 	i := slices.IndexFunc(p.Space, func(s layouts.Space) bool { return s.Service == ops.ServiceBlocks })
 	if i < 0 {
 		return nil
 	}
-	space, ring := p.Space[i], &p.Layout.Blocks
+	space, ring, copies := p.Space[i], &p.Layout.Blocks, p.Layout.Blocks.Copies()
 	_, size := layouts.PartitionUse(ring, p.Layout.Roles)
 	out := &adminv2.LayoutStatistics{
 		ReplicationFactor: copies, EffectiveZoneRedundancy: space.LeastZones, PartitionSize: size, LowPartitionSize: size < smallPartition,
