@@ -55,7 +55,7 @@ type Sender struct {
 	mu      sync.Mutex
 	routes  map[Route]*routeWorker      // guarded by mu
 	sorters map[object.BucketID]*sorter // guarded by mu
-	counts  map[setting.Target]*Count
+	counts  map[setting.Target]Count
 }
 
 // Count holds the delivery statistics of a target since the process started.
@@ -73,7 +73,7 @@ func New(o Options) *Sender {
 		target.SetLog(t, o.Log.With("target", name.String()))
 	}
 	bucket := func(id object.BucketID) *catalog.Bucket { return o.View().Bucket(id) }
-	return &Sender{o: o, bucket: bucket, routes: map[Route]*routeWorker{}, sorters: map[object.BucketID]*sorter{}, counts: map[setting.Target]*Count{}}
+	return &Sender{o: o, bucket: bucket, routes: map[Route]*routeWorker{}, sorters: map[object.BucketID]*sorter{}, counts: map[setting.Target]Count{}}
 }
 
 // Run delivers events until ctx is cancelled. While no bucket has notifications, Run only watches
@@ -84,7 +84,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	working.Go(func() { s.resume(ctx, &working) })
 	for ctx.Err() == nil {
 		updated, began := s.o.Updated(), time.Now()
-		for r := range s.wanted() {
+		for _, r := range s.wanted() {
 			s.start(ctx, &working, r)
 		}
 		// Scanning many buckets is slow, so limit the scans to about 1/50 of the time instead of
@@ -101,43 +101,34 @@ func (s *Sender) Run(ctx context.Context) error {
 
 // wanted returns each configured pair (Route) of a bucket or audit log and a target of this
 // process.
-func (s *Sender) wanted() map[Route]bool {
-	all := map[Route]bool{}
+func (s *Sender) wanted() (all []Route) {
 	if len(s.o.Targets) == 0 {
-		return all
+		return nil
 	}
 	for _, t := range s.o.Audit {
 		for _, l := range audit.Logs {
-			all[Route{l.Bucket(), t}] = true
+			all = append(all, Route{l.Bucket(), t})
 		}
 	}
 	for _, b := range s.o.View().Buckets() {
-		for t := range targets(b) {
+		for _, t := range Targets(b) {
 			if s.o.Targets[t] != nil {
-				all[Route{b.ID, t}] = true
+				all = append(all, Route{b.ID, t})
 			}
 		}
 	}
 	return all
 }
 
-// targets returns the set of targets that a bucket's notification rules name.
-func targets(b *catalog.Bucket) map[setting.Target]bool {
-	if len(b.Notifications) == 0 {
-		return nil
-	}
-	all := map[setting.Target]bool{}
+// Targets returns the targets that a bucket's notification rules name, sorted by name.
+func Targets(b *catalog.Bucket) (all []setting.Target) {
 	for _, n := range b.Notifications {
 		if t, _, err := setting.ParseTarget(n.ARN); err == nil {
-			all[t] = true
+			all = append(all, t)
 		}
 	}
-	return all
-}
-
-// Targets returns the targets that a bucket's notification rules name, sorted by name.
-func Targets(b *catalog.Bucket) []setting.Target {
-	return slices.SortedFunc(maps.Keys(targets(b)), func(a, b setting.Target) int { return cmp.Compare(a.String(), b.String()) })
+	slices.SortFunc(all, func(a, b setting.Target) int { return cmp.Compare(a.String(), b.String()) })
+	return slices.Compact(all)
 }
 
 // Oldest returns the object key and time of the oldest pending event of a queue. It examines only
@@ -237,20 +228,16 @@ func (s *Sender) removeWorker(c *routeWorker) bool {
 func (s *Sender) count(t setting.Target, change func(*Count)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.counts[t] == nil {
-		s.counts[t] = &Count{}
-	}
-	change(s.counts[t])
+	c := s.counts[t]
+	change(&c)
+	s.counts[t] = c
 }
 
 // Counts returns the statistics of every target that is or was used by a bucket or an audit log.
 func (s *Sender) Counts() map[setting.Target]Count {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := map[setting.Target]Count{}
-	for t, c := range s.counts {
-		all[t] = *c
-	}
+	all := maps.Clone(s.counts)
 	for r, c := range s.routes {
 		sum := all[r.Target]
 		sum.Waiting += c.waiting

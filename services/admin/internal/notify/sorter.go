@@ -78,7 +78,7 @@ func (r *sorter) stopIfUnused() bool {
 // that is configured with one of these targets runs a dispatcher (sorter) for the bucket.
 func (r *sorter) targets() (all []setting.Target) {
 	if b := r.s.bucket(r.common.Bucket); b != nil {
-		all = slices.Collect(maps.Keys(targets(b)))
+		all = Targets(b)
 	}
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()

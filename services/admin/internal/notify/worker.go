@@ -87,7 +87,7 @@ func (c *routeWorker) wanted() bool {
 		return slices.Contains(c.s.o.Audit, c.Target)
 	}
 	b := c.s.bucket(c.Bucket)
-	return b != nil && b.State == catalog.BucketActive && targets(b)[c.Target]
+	return b != nil && b.State == catalog.BucketActive && slices.Contains(Targets(b), c.Target)
 }
 
 func (c *routeWorker) run(ctx context.Context) {
