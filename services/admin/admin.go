@@ -181,9 +181,8 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if deps.Log == nil {
-		deps.Log = slog.Default()
-	}
+	deps.Log = cmp.Or(deps.Log, slog.Default())
+	deps.Control = cmp.Or(deps.Control, deps.Conn)
 	if deps.Registry == nil {
 		deps.Registry = prometheus.NewRegistry()
 	}
@@ -192,9 +191,6 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	}
 	if deps.Warn == nil {
 		deps.Warn = func(string, func() []string) {}
-	}
-	if deps.Control == nil {
-		deps.Control = deps.Conn
 	}
 	store := deps.Store
 	if store == nil {

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"log/slog"
@@ -74,9 +75,7 @@ type Counts struct{ Completed, Aborted atomic.Int64 }
 
 // New makes a driver. It does nothing before Run.
 func New(o Options) *Driver {
-	if o.Log == nil {
-		o.Log = slog.Default()
-	}
+	o.Log = cmp.Or(o.Log, slog.Default())
 	return &Driver{
 		o: o, candidate: &catalog.Candidate{Holder: rand.Text(), Node: o.Node},
 		seen: map[string]*Seen{}, pace: map[string]*pace{}, retryAt: map[nodeOf]time.Time{},
@@ -114,14 +113,12 @@ func (d *Driver) Run(ctx context.Context) error {
 				wait = min(max(2*wait, quickest), slowest)
 			}
 		}
-		pause := time.NewTimer(wait)
 		select {
-		case <-pause.C:
+		case <-time.After(wait):
 		case <-changed:
 			wait = quickest
 		case <-ctx.Done():
 		}
-		pause.Stop()
 	}
 	return nil
 }
@@ -300,10 +297,8 @@ func (d *Driver) settle(ctx context.Context, service string, ring *layout.Ring) 
 // Settled returns the epoch at rest of a service that majorities are known to
 // have adopted: nodes that it does not have may be switched off.
 func (d *Driver) Settled(service string) uint64 {
-	for i, s := range catalog.StorageServices {
-		if s == service {
-			return d.settled[i].Load()
-		}
+	if i := slices.Index(catalog.StorageServices, service); i >= 0 {
+		return d.settled[i].Load()
 	}
 	return 0
 }

@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"io"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -32,7 +33,7 @@ func (h *History) Write(to io.Writer) error {
 		p := recordOfPlace{Place: s.Place, Figures: map[Figure][]int64{}}
 		for f, ring := range s.figures {
 			begin := index(h.newest + 1)
-			p.Figures[f] = append(append(make([]int64, 0, Steps), ring[begin:]...), ring[:begin]...)
+			p.Figures[f] = slices.Concat(ring[begin:], ring[:begin])
 		}
 		r.Places = append(r.Places, p)
 	}

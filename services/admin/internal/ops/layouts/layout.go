@@ -223,10 +223,8 @@ func (o *Ops) otherCopies(ctx context.Context, copies int) error {
 
 // spans refuses copies in more zones than there are copies.
 func (o *Ops) spans(current *catalog.Layout, s *catalog.StagedLayout) error {
-	zones, copies := current.ZoneRedundancy, o.copies(current, s, ops.ServiceBlocks)
-	if s.ZoneRedundancy != nil {
-		zones = *s.ZoneRedundancy
-	}
+	zones := *cmp.Or(s.ZoneRedundancy, &current.ZoneRedundancy)
+	copies := o.copies(current, s, ops.ServiceBlocks)
 	if zones <= copies || s.ZoneRedundancy == nil && s.Copies == 0 {
 		return nil
 	}

@@ -4,9 +4,7 @@ package setup
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/subtle"
-	"encoding/hex"
 	"errors"
 
 	"hangar.example/hangar.git/services/admin/internal/iam"
@@ -106,10 +104,8 @@ func (o *Ops) Bootstrap(ctx context.Context, in BootstrapInput) (out Bootstrappe
 
 func (o *Ops) bootCluster(ctx context.Context, v *control.View, in BootstrapInput, out *Bootstrapped) (err error) {
 	out.MadeCluster = v.Cluster.ID == ""
-	id := make([]byte, 16)
-	_, _ = rand.Read(id) // never fails on the platforms Go supports
 	c := catalog.Cluster{
-		ID: hex.EncodeToString(id), Region: in.Region, ReplicationFactor: in.ReplicationFactor,
+		ID: catalog.RandomHex(16), Region: in.Region, ReplicationFactor: in.ReplicationFactor,
 		PartitionBits: in.PartitionBits, Created: o.Now().UTC(), Consistency: in.Consistency,
 	}
 	c.PartitionBits = cmp.Or(c.PartitionBits, layout.DefaultBits)
