@@ -112,17 +112,26 @@ func (s *Seen) moved() (p nodeapi.Progress) {
 // adopted its epoch.
 func (s *Seen) settled(ring *layout.Ring) bool {
 	for p := range ring.Assign {
-		for _, set := range ring.Sets(layout.Partition(p)) {
-			have := 0
-			for _, n := range set {
-				if s.adopted[n] {
-					have++
-				}
-			}
-			if have < set.Majority() {
-				return false
-			}
+		if quorum, _ := Reach(ring, layout.Partition(p), s.adopted); !quorum {
+			return false
 		}
 	}
 	return true
+}
+
+// Reach reports whether a majority, and whether all, of a partition's replicas are up. During a
+// layout change, this must hold for both of its replica sets.
+func Reach(r *layout.Ring, p layout.Partition, up map[object.NodeID]bool) (quorum, all bool) {
+	quorum, all = true, true
+	for _, set := range r.Sets(p) {
+		n := 0
+		for _, node := range set {
+			if up[node] {
+				n++
+			}
+		}
+		quorum = quorum && n >= set.Majority()
+		all = all && n == len(set)
+	}
+	return quorum, all
 }

@@ -153,19 +153,3 @@ func waitsForever(ring *layout.Ring, nodes []object.NodeID) bool {
 	}
 	return false
 }
-
-// Reach says whether a majority, and whether all, of each replica set are up.
-func Reach(r *layout.Ring, p layout.Partition, up map[object.NodeID]bool) (quorum, all bool) {
-	quorum, all = true, true
-	for _, set := range r.Sets(p) {
-		n := 0
-		for _, node := range set {
-			if up[node] {
-				n++
-			}
-		}
-		quorum = quorum && n >= set.Majority()
-		all = all && n == len(set)
-	}
-	return quorum, all
-}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/ops"
-	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -152,7 +152,7 @@ func (a assessment) hasQuorums(without string) bool {
 	for _, service := range catalog.StorageServices {
 		ring := a.layout.Ring(service)
 		for p := range ring.Assign {
-			if quorum, _ := layouts.Reach(ring, layout.Partition(p), up); !quorum {
+			if quorum, _ := coordinator.Reach(ring, layout.Partition(p), up); !quorum {
 				return false
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/ops/layouts"
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
@@ -248,10 +249,10 @@ func (h *Health) checkQuorums(l *catalog.Layout, readable, writable map[object.N
 	for p := range h.Partitions {
 		m := layout.Partition(p * len(l.Meta.Assign) / h.Partitions)
 		b := layout.Partition(p * len(l.Blocks.Assign) / h.Partitions)
-		quorumM, allM := layouts.Reach(&l.Meta, m, writable)
-		quorumB, allB := layouts.Reach(&l.Blocks, b, writable)
-		readM, _ := layouts.Reach(&l.Meta, m, readable)
-		readB, _ := layouts.Reach(&l.Blocks, b, readable)
+		quorumM, allM := coordinator.Reach(&l.Meta, m, writable)
+		quorumB, allB := coordinator.Reach(&l.Blocks, b, writable)
+		readM, _ := coordinator.Reach(&l.Meta, m, readable)
+		readB, _ := coordinator.Reach(&l.Blocks, b, readable)
 		if readM && readB {
 			h.PartitionsReadable++
 		}
