@@ -17,14 +17,13 @@ func NewStore(nc *nats.Conn, m *Mirror, replicas func() int) (*Store, error) {
 	if err != nil {
 		return nil, fault.Wrap(fault.Invalid, err, "control store")
 	}
-	return &Store{nc: nc, js: js, mirror: m, stream: deferredStream{js: js, replicas: replicas}}, nil
+	return &Store{nc: nc, js: js, mirror: m, replicas: replicas, stream: deferredStream{js: js}}, nil
 }
 
 // deferredStream looks the control stream up at each use. It has only the methods that a Store calls.
 type deferredStream struct {
 	jetstream.Stream
-	js       jetstream.JetStream
-	replicas func() int
+	js jetstream.JetStream
 }
 
 // Info implements jetstream.Stream.
@@ -43,12 +42,4 @@ func (d deferredStream) Purge(ctx context.Context, opts ...jetstream.StreamPurge
 		return err
 	}
 	return stream.Purge(ctx, opts...)
-}
-
-// wantedReplicas returns the number of replicas with which a lost control stream is created again.
-func (s *Store) wantedReplicas() int {
-	if d, ok := s.stream.(deferredStream); ok {
-		return d.replicas()
-	}
-	return s.replicas
 }

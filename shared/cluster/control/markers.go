@@ -112,7 +112,10 @@ func (s *state) removableMarkers() iter.Seq[packedRecord] {
 func (m *Mirror) forget(key string, rev catalog.Revision) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.state != nil {
-		m.state.forget(key, rev)
+	if m.state == nil {
+		return
+	}
+	if was, ok := get(m.state.records, key); ok && was.rev() == rev {
+		m.state.records.Delete(was)
 	}
 }

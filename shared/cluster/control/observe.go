@@ -21,17 +21,20 @@ func Observed(ctx context.Context, o Observer) context.Context {
 	return context.WithValue(ctx, observerKey{}, o)
 }
 
-// writeObserved calls writeAfter and notifies the context's Observer, if any. A write succeeds only
-// at the expected revision, so a successful write replaces exactly the record that was read
-// beforehand.
-func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect, known catalog.Revision) (catalog.Revision, error) {
+// writeObserved writes a record without a new signature, and notifies the context's Observer, if any.
+// A write succeeds only at the expected revision, so a successful write replaces exactly the record
+// that was read beforehand.
+func (s *Store) writeObserved(ctx context.Context, key string, e entry, expect catalog.Revision) (catalog.Revision, error) {
+	known, err := s.known()
+	if err != nil {
+		return 0, err
+	}
 	if err := s.checkLeader(ctx, key, expect); err != nil {
 		return 0, err
 	}
 	observe, _ := ctx.Value(observerKey{}).(Observer)
 	before := entry{marker: true}
 	if observe != nil && expect != 0 {
-		var err error
 		if before, err = s.read(ctx, key); err != nil {
 			return 0, err
 		}

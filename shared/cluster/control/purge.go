@@ -43,7 +43,7 @@ func (s *Store) Wash(ctx context.Context, applied func(context.Context, catalog.
 		if r.rev() >= rev {
 			continue
 		}
-		_, err := s.writeAsIs(ctx, r.key(), entry{value: r.value(), marker: r.is(isMarker)}, r.rev())
+		_, err := s.writeObserved(ctx, r.key(), entry{value: r.value(), marker: r.is(isMarker)}, r.rev())
 		if err != nil && !fault.Is(err, fault.Conflict) {
 			return err
 		}

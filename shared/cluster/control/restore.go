@@ -237,7 +237,7 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 	records, last := known.live(), known.revision
 	m.mu.Unlock()
 	err := boundedAttempts(ctx, func(ctx context.Context) error {
-		_, err := openStream(ctx, s.js, StoreOptions{Replicas: s.wantedReplicas()})
+		_, err := openStream(ctx, s.js, StoreOptions{Replicas: s.replicas()})
 		return err
 	})
 	if err != nil {

@@ -102,13 +102,6 @@ func (s *state) reindex(was packedRecord, now []string) {
 	}
 }
 
-// forget drops a delete marker that has been removed from the stream.
-func (s *state) forget(key string, rev catalog.Revision) {
-	if was, ok := get(s.records, key); ok && was.rev() == rev {
-		s.records.Delete(was)
-	}
-}
-
 // The kinds of entries in the secondary index. An index entry concatenates its kind, the lookup key
 // and the result.
 const (

@@ -47,7 +47,7 @@ type StoreOptions struct {
 type Store struct {
 	nc       *nats.Conn
 	js       jetstream.JetStream
-	replicas int // of the stream should it be made anew; 0 means 1
+	replicas func() int // replica count with which a lost stream is created again; 0 means 1
 	stream   jetstream.Stream
 	mirror   *Mirror // may be nil
 }
@@ -59,7 +59,7 @@ func OpenStore(ctx context.Context, nc *nats.Conn, o StoreOptions) (*Store, erro
 	if err != nil {
 		return nil, fault.Wrap(fault.Invalid, err, "control store")
 	}
-	s := &Store{nc: nc, js: js, mirror: o.Mirror, replicas: o.Replicas}
+	s := &Store{nc: nc, js: js, mirror: o.Mirror, replicas: func() int { return o.Replicas }}
 	err = attempts(ctx, func(ctx context.Context) (err error) {
 		s.stream, err = openStream(ctx, js, o)
 		return err
@@ -210,16 +210,7 @@ func (s *Store) write(ctx context.Context, key string, e entry, expect catalog.R
 	if err != nil {
 		return 0, err
 	}
-	return s.writeAsIs(ctx, key, e, expect)
-}
-
-// writeAsIs is write without a new signature.
-func (s *Store) writeAsIs(ctx context.Context, key string, e entry, expect catalog.Revision) (catalog.Revision, error) {
-	known, err := s.known()
-	if err != nil {
-		return 0, err
-	}
-	return s.writeObserved(ctx, key, e, expect, known)
+	return s.writeObserved(ctx, key, e, expect)
 }
 
 // writeAfter is write to a stream that must have come past the revision known.

@@ -16,11 +16,14 @@ import (
 // maxScope bounds how many operations a token's scope names.
 const maxScope = 256
 
-func validScope(scope []string) error {
-	if len(scope) > maxScope {
+func validToken(t *catalog.Token) error {
+	if err := validLabel("a token's name", t.Name); err != nil {
+		return err
+	}
+	if len(t.Scope) > maxScope {
 		return fault.New(fault.Invalid, "a token's scope names at most %d operations", maxScope)
 	}
-	for _, operation := range scope {
+	for _, operation := range t.Scope {
 		if err := validLabel("an operation in a token's scope", operation); err != nil {
 			return err
 		}
@@ -31,10 +34,7 @@ func validScope(scope []string) error {
 // CreateToken makes an admin token. The secret is "<id>.<random>"; it is
 // returned here and kept nowhere.
 func (s *Store) CreateToken(ctx context.Context, t catalog.Token) (secret string, made *catalog.Token, rev catalog.Revision, err error) {
-	if err := validLabel("a token's name", t.Name); err != nil {
-		return "", nil, 0, err
-	}
-	if err := validScope(t.Scope); err != nil {
+	if err := validToken(&t); err != nil {
 		return "", nil, 0, err
 	}
 	t.ID = catalog.RandomHex(12)
@@ -74,10 +74,7 @@ func (s *Store) UpdateToken(ctx context.Context, id string, change func(*catalog
 		if err := change(t); err != nil {
 			return err
 		}
-		if err := validLabel("a token's name", t.Name); err != nil {
-			return err
-		}
-		return validScope(t.Scope)
+		return validToken(t)
 	})
 }
 
