@@ -11,10 +11,7 @@ import (
 // Age returns the last recorded value of the logical clock of a node's data (nodeapi.Age), or 0 if
 // no value was recorded.
 func (v *View) Age(node object.NodeID) nodeapi.Age {
-	if v.Ages == nil {
-		return 0
-	}
-	return v.Ages.Nodes[node.String()]
+	return valueOf(v.Ages).Nodes[node.String()]
 }
 
 // NoteAges records the logical clocks (nodeapi.Age) that nodes have reported for their data, if the

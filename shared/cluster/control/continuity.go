@@ -110,12 +110,7 @@ func equalJSON(a, b []byte) bool {
 // applies it. While Doubt returns an error, View returns the last trusted state. The error comes
 // from state.continues, or is Unavailable if the process has started without reaching the control
 // state.
-func (m *Mirror) Doubt() error {
-	if err := m.mistrust.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+func (m *Mirror) Doubt() error { return valueOf(m.mistrust.Load()) }
 
 // Warnings returns a message for operators while the mirror does not apply the stream.
 func (m *Mirror) Warnings() []string {

@@ -97,11 +97,8 @@ func (v *View) exportChanges(path string, keys []string) (size int64, err error)
 	slices.Sort(keys)
 	lines := func(yield func(exportLine) bool) {
 		for _, key := range slices.Compact(keys) {
-			s, ok := get(v.records, key)
-			if !ok {
-				continue // the record was deleted, and its delete marker has been removed too
-			}
-			if !yield(s.exportLine()) {
+			// A record is missing if it was deleted, and its delete marker has been removed too.
+			if s, ok := get(v.records, key); ok && !yield(s.exportLine()) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -70,12 +71,8 @@ func valueOf[T any](p *T) (v T) {
 // CreateKey stores a key that does not exist yet. An empty ID or Secret is
 // generated. Use ImportKey for an id that may have existed before.
 func (s *Store) CreateKey(ctx context.Context, k catalog.Key) (*catalog.Key, catalog.Revision, error) {
-	if k.ID == "" {
-		k.ID = catalog.NewKeyID()
-	}
-	if k.Secret == "" {
-		k.Secret = catalog.NewSecret()
-	}
+	k.ID = cmp.Or(k.ID, catalog.NewKeyID())
+	k.Secret = cmp.Or(k.Secret, catalog.NewSecret())
 	if err := catalog.ValidKeyID(k.ID); err != nil {
 		return nil, 0, err
 	}

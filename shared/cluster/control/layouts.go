@@ -106,10 +106,7 @@ func (s *Store) modifyLayout(ctx context.Context, change func(*catalog.Layout) e
 // PastLayouts returns the layout history, oldest first. If the stored history lacks the current
 // layout, PastLayouts appends that layout with the given time.
 func (v *View) PastLayouts(now time.Time) []catalog.PastLayout {
-	var h catalog.History
-	if v.History != nil {
-		h.Layouts = slices.Clone(v.History.Layouts)
-	}
+	h := catalog.History{Layouts: slices.Clone(valueOf(v.History).Layouts)}
 	if v.Layout != nil && h.Note(v.Layout, now) != nil {
 		return v.History.Layouts // the history is up to date
 	}

@@ -96,10 +96,8 @@ func NewMirror(nc *nats.Conn, o MirrorOptions) (*Mirror, error) {
 	m.lastResult.Store(&pollResult{next: make(chan struct{})})
 	m.view.Store(emptyView())
 	m.guest.Store(o.Guest)
-	for _, p := range []*atomic.Pointer[chan struct{}]{&m.updated, &m.changed} {
-		c := make(chan struct{})
-		p.Store(&c)
-	}
+	m.updated.Store(new(make(chan struct{})))
+	m.changed.Store(new(make(chan struct{})))
 	if o.PersistTo != "" {
 		m.exportFile = &exportFile{file: o.PersistTo, log: o.Log}
 		c, err := m.exportFile.load(o.Known)
@@ -120,12 +118,7 @@ func (m *Mirror) View() *View { return m.view.Load() }
 // Current returns when the mirror last knew that it shows every change there was;
 // the zero time before it first did. While nothing happens that may be minutes ago:
 // see Fresh.
-func (m *Mirror) Current() time.Time {
-	if at := m.current.Load(); at != nil {
-		return *at
-	}
-	return time.Time{}
-}
+func (m *Mirror) Current() time.Time { return valueOf(m.current.Load()) }
 
 // WaitSynced returns once the mirror has caught up with the stream for the
 // first time, or with ctx's error.

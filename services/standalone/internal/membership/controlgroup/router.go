@@ -144,9 +144,7 @@ func (r *router) forwardTo(ctx context.Context, to machines.ID) {
 				r.log.WarnContext(ctx, "cannot forward NATS routes, so this machine's replica of the control state may fall behind", "error", err)
 			}
 		}
-		if retry.Sleep(ctx) != nil {
-			return
-		}
+		patience.Doze(ctx, retry.Next(), nil)
 	}
 }
 

@@ -207,15 +207,11 @@ func (s *state) merge(others []Machine, control Group) (changed bool) {
 // unusedZone returns the given zone name, with a number appended if a member already has that zone.
 // By default each machine is in a separate zone.
 func (s *state) unusedZone(like string) string {
-	for i := 1; ; i++ {
-		name := like
-		if i > 1 {
-			name = fmt.Sprintf("%s-%d", like, i)
-		}
-		if !slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.Zone == name && !m.Removed }) {
-			return name
-		}
+	name := like
+	for i := 2; slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.Zone == name && !m.Removed }); i++ {
+		name = fmt.Sprintf("%s-%d", like, i)
 	}
+	return name
 }
 
 // HostedElsewhere reports whether the control state may have moved out of the original NATS
