@@ -255,10 +255,16 @@ func (c *Cleanup) compare(ctx context.Context, hangar *remote.Bucket, name strin
 	if bytes.Equal(theirs.Sum(nil), ours.Sum(nil)) {
 		return nil
 	}
-	if modified, err := http.ParseTime(resp.Header.Get("Last-Modified")); err == nil && !modified.Before(c.state.Finished.Truncate(time.Second)) {
+	if modified, err := http.ParseTime(resp.Header.Get("Last-Modified")); err == nil && overwritten(modified, v.Modified, c.state.Finished) {
 		return errReplaced
 	}
 	return errors.New("its content differs")
+}
+
+// overwritten reports whether a client wrote the object with this Last-Modified after the takeover.
+// A copy keeps the time of its original, which MinIO's clock may have put in the future.
+func overwritten(modified, original, takeover time.Time) bool {
+	return modified.Unix() >= takeover.Unix() && modified.Unix() != original.Unix()
 }
 
 // Remove deletes the files of MinIO's objects and then MinIO's system folder, and returns the files
