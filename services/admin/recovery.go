@@ -212,11 +212,13 @@ func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agree
 // watchControlState restores the control state when NATS loses it while this process runs.
 func (s *Service) watchControlState(ctx context.Context) error {
 	began, agreed := time.Now(), false
+	lastInSync := began
 	for patience.Sleep(ctx, recoveryDelay) == nil {
 		if waited := time.Since(began); !agreed && waited < lateNodesWait && s.deps.Mirror.Doubt() == nil {
 			agreed = s.askLateNodes(ctx, waited)
 		}
 		if s.deps.Mirror.Doubt() == nil || patience.Sleep(ctx, recoveryDelay) != nil || s.deps.Mirror.Doubt() == nil {
+			lastInSync = time.Now()
 			continue
 		}
 		f, err := s.takeSurvey(ctx)
@@ -224,6 +226,7 @@ func (s *Service) watchControlState(ctx context.Context) error {
 			s.deps.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
 			continue
 		}
+		f.waited = time.Since(lastInSync)
 		switch v, why := f.decide(); v {
 		case restore:
 			s.restore(ctx, why)

@@ -15,8 +15,9 @@ import (
 )
 
 // adminOfYesterday starts a cluster, and rolls back the data directories of its only NATS server
-// and its only admin process. The named processes are paused until the admin process serves again.
-func adminOfYesterday(t *testing.T, late []string) *cluster {
+// and its only admin process. The named processes are paused until the admin process serves again,
+// and the further faults have happened.
+func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cluster {
 	t.Helper()
 	c := &cluster{t: t, devCluster: startDev(t, t.TempDir()), yesterday: t.TempDir()}
 	c.facts = &facts{t: t, s3: func() string { return c.S3[0] }, admin: func() string { return c.Admin }}
@@ -55,6 +56,9 @@ func adminOfYesterday(t *testing.T, late []string) *cluster {
 		}
 		return err
 	})
+	for _, cause := range faults {
+		cause(c)
+	}
 	resume()
 	c.awaitLog(t, "admin-1", "restored from the copy of a storage node")
 	c.await(t, "fully operational")
@@ -66,7 +70,18 @@ func adminOfYesterday(t *testing.T, late []string) *cluster {
 // admin process starts before every node that has a newer copy.
 func TestNewestControlStateIsRecoveredFromLateNodes(t *testing.T) {
 	t.Parallel()
-	adminOfYesterday(t, []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2", "blocks-3", "gateway-1"})
+	adminOfYesterday(t, otherMachines)
+}
+
+var otherMachines = []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2", "blocks-3", "gateway-1"}
+
+// TestRunningAdminRestoresANewerCopy empties NATS while the admin process runs with an older control
+// state than the storage nodes.
+func TestRunningAdminRestoresANewerCopy(t *testing.T) {
+	t.Parallel()
+	adminOfYesterday(t, otherMachines, func(c *cluster) {
+		c.restart(t, "nats-1", func() { must(t, os.RemoveAll(filepath.Join(c.dir, "nats-1", "jetstream"))) })
+	})
 }
 
 // TestLostMachines rolls back the only NATS server and admin process, and then permanently loses

@@ -38,9 +38,13 @@ func (s *Store) Restore(ctx context.Context, r io.Reader, force bool) (catalog.R
 	return s.replace(ctx, c.state.live(), c.Revision)
 }
 
-// replaceable returns nil if replacing the stream with the export c loses no data.
+// replaceable returns nil if replacing the stream with the export c loses no data. It creates
+// a missing stream.
 func (s *Store) replaceable(ctx context.Context, c *Copy) error {
 	info, err := s.stream.Info(ctx, jetstream.WithSubjectFilter(subjectPrefix+">"))
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return s.ensureStream(ctx)
+	}
 	if err != nil {
 		return unavailable(err)
 	}
@@ -236,14 +240,22 @@ func (s *Store) RestoreKnown(ctx context.Context, m *Mirror) (catalog.Revision, 
 	}
 	records, last := known.live(), known.revision
 	m.mu.Unlock()
+	if err := s.ensureStream(ctx); err != nil {
+		return 0, err
+	}
+	return s.replace(ctx, records, last)
+}
+
+// ensureStream creates the control stream again if NATS has lost it since the Store was opened.
+func (s *Store) ensureStream(ctx context.Context) error {
 	err := boundedAttempts(ctx, func(ctx context.Context) error {
 		_, err := openStream(ctx, s.js, StoreOptions{Replicas: s.replicas()})
 		return err
 	})
 	if err != nil {
-		return 0, unavailable(err)
+		return unavailable(err)
 	}
-	return s.replace(ctx, records, last)
+	return nil
 }
 
 // Born reports whether the control stream exists and has a cluster record.
