@@ -135,8 +135,7 @@ func (e *Endpoint) reference(ctx context.Context, m rpc.Message) (rpc.Message, e
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	head, err := marshal(&blockpb.ReferenceAnswer{Missing: hashesToWire(missing)})
-	return rpc.Message{Head: head}, err
+	return toMessage(&blockpb.ReferenceAnswer{Missing: hashesToWire(missing)})
 }
 
 func (e *Endpoint) release(ctx context.Context, m rpc.Message) (rpc.Message, error) {

@@ -57,10 +57,7 @@ func (c *Client) getAt(ctx context.Context, at place, h object.Hash) ([]byte, []
 // that a node has adopted already is waited for.
 func (c *Client) movesOn(ctx context.Context, epoch uint64, errs []error) bool {
 	behind := slices.ContainsFunc(errs, func(err error) bool { return fault.Is(err, fault.OldEpoch) })
-	for deadline := time.Now().Add(c.opts.AttemptTimeout); behind && time.Now().Before(deadline); {
-		if c.moved(epoch) {
-			break
-		}
+	for deadline := time.Now().Add(c.opts.AttemptTimeout); behind && time.Now().Before(deadline) && !c.moved(epoch); {
 		if patience.SleepAbout(ctx, ringPoll) != nil {
 			return false
 		}
@@ -151,11 +148,10 @@ func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes [
 		err error
 	}
 	outcomes := make(chan outcome, len(nodes))
-	asked, running := 0, 0
+	asked := 0
 	ask := func() {
 		node := nodes[asked]
 		asked++
-		running++
 		c.sends.Go(func() {
 			got, err := c.getFrom(ctx, node, h, m)
 			outcomes <- outcome{got, err}
@@ -165,13 +161,12 @@ func (c *Client) race(ctx context.Context, h object.Hash, m rpc.Message, nodes [
 	timer := time.NewTimer(hedge)
 	defer timer.Stop()
 	var errs []error
-	for running > 0 {
+	for len(errs) < asked {
 		select {
 		case o := <-outcomes:
 			if o.err == nil {
 				return o.got, nil
 			}
-			running--
 			errs = append(errs, o.err)
 			if ctx.Err() == nil && asked < len(nodes) {
 				ask()
@@ -237,8 +232,7 @@ func (c *Client) decode(h object.Hash, answer rpc.Message) (fetched, error) {
 }
 
 func getToWire(epoch uint64, h object.Hash) (rpc.Message, error) {
-	head, err := marshal(&blockpb.GetRequest{Hash: h[:], Epoch: epoch})
-	return rpc.Message{Head: head}, err
+	return toMessage(&blockpb.GetRequest{Hash: h[:], Epoch: epoch})
 }
 
 func gotFromWire(h object.Hash, m rpc.Message) (blockapi.Block, error) {

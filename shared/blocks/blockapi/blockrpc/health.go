@@ -79,20 +79,17 @@ func (r *record) absent() bool {
 }
 
 // mayProbe lets a request go to an absent node now and then.
-func (r *record) mayProbe() bool {
-	if time.Since(r.probed) < silence {
-		return false
-	}
-	r.probed = time.Now()
-	return true
-}
+func (r *record) mayProbe() bool { return oncePer(silence, &r.probed) }
 
 // mayRead is mayProbe for reads, which have to wait a moment for an absent node.
-func (r *record) mayRead() bool {
-	if time.Since(r.read) < penalty {
+func (r *record) mayRead() bool { return oncePer(penalty, &r.read) }
+
+// oncePer reports whether the interval has passed since *last, and if so, sets *last to now.
+func oncePer(interval time.Duration, last *time.Time) bool {
+	if time.Since(*last) < interval {
 		return false
 	}
-	r.read = time.Now()
+	*last = time.Now()
 	return true
 }
 

@@ -1,6 +1,7 @@
 package blockrpc
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/protobuf/proto"
@@ -44,8 +45,7 @@ func (s peerServer) list(ctx context.Context, m rpc.Message) (rpc.Message, error
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	head, err := marshal(&blockpb.ListAnswer{Page: entriesToWire(page.Entries), Next: page.Next})
-	return rpc.Message{Head: head}, err
+	return toMessage(&blockpb.ListAnswer{Page: entriesToWire(page.Entries), Next: page.Next})
 }
 
 func (s peerServer) digests(ctx context.Context, m rpc.Message) (rpc.Message, error) {
@@ -68,8 +68,7 @@ func (s peerServer) digests(ctx context.Context, m rpc.Message) (rpc.Message, er
 	for leaf, of := range d.Leaves {
 		answer.Leaves = append(answer.Leaves, &blockpb.Leaf{Number: uint32(leaf), Digest: digestToWire(of)})
 	}
-	head, err := marshal(answer)
-	return rpc.Message{Head: head}, err
+	return toMessage(answer)
 }
 
 func (s peerServer) sum(ctx context.Context, of blockapi.Partitions) (rpc.Message, error) {
@@ -77,8 +76,7 @@ func (s peerServer) sum(ctx context.Context, of blockapi.Partitions) (rpc.Messag
 	if err != nil {
 		return rpc.Message{}, err
 	}
-	head, err := marshal(&blockpb.DigestAnswer{All: digestToWire(d), Summed: true})
-	return rpc.Message{Head: head}, err
+	return toMessage(&blockpb.DigestAnswer{All: digestToWire(d), Summed: true})
 }
 
 func (s peerServer) confirm(ctx context.Context, m rpc.Message) (rpc.Message, error) {
@@ -102,8 +100,7 @@ func (s peerServer) confirm(ctx context.Context, m rpc.Message) (rpc.Message, er
 	for _, i := range lacking {
 		answer.Lacking = append(answer.Lacking, uint32(i))
 	}
-	head, err := marshal(answer)
-	return rpc.Message{Head: head}, err
+	return toMessage(answer)
 }
 
 // At is another node as a blockapi.Peer. Errors are those of the node, and
@@ -126,9 +123,6 @@ func (r remotePeer) List(ctx context.Context, l blockapi.Listing) (blockapi.Page
 		return blockapi.Page{}, err
 	}
 	entries, err := entriesFromWire(w.GetPage())
-	if len(w.GetNext()) == 0 {
-		return blockapi.Page{Entries: entries}, err
-	}
 	return blockapi.Page{Entries: entries, Next: w.GetNext()}, err
 }
 
@@ -196,10 +190,8 @@ func spanToWire(s blockapi.Span) *blockpb.Span {
 }
 
 func spanFromWire(w *blockpb.Span) (s blockapi.Span, err error) {
-	if err := fixed(s.First[:], w.GetFirst(), "hash"); err != nil {
-		return s, err
-	}
-	return s, fixed(s.Last[:], w.GetLast(), "hash")
+	err = cmp.Or(fixed(s.First[:], w.GetFirst(), "hash"), fixed(s.Last[:], w.GetLast(), "hash"))
+	return s, err
 }
 
 func digestToWire(d blockapi.Digest) *blockpb.Digest {

@@ -56,27 +56,19 @@ func members(sets []layout.ReplicaSet) []object.NodeID {
 	return nodes
 }
 
-func (q *quorum) ack(n object.NodeID) {
-	if !slices.Contains(q.acked, n) {
-		q.acked = append(q.acked, n)
-	}
-	delete(q.failed, n)
-}
-
-func (q *quorum) fail(n object.NodeID, err error) {
-	if q.failed == nil {
-		q.failed = make(map[object.NodeID]error)
-	}
-	q.failed[n] = err
-}
-
 // note counts what came of sending to a node.
 func (q *quorum) note(o outcome) {
-	if o.err == nil {
-		q.ack(o.node)
-	} else {
-		q.fail(o.node, o.err)
+	if o.err != nil {
+		if q.failed == nil {
+			q.failed = make(map[object.NodeID]error)
+		}
+		q.failed[o.node] = o.err
+		return
 	}
+	if !slices.Contains(q.acked, o.node) {
+		q.acked = append(q.acked, o.node)
+	}
+	delete(q.failed, o.node)
 }
 
 // reached reports whether enough members of each set have acknowledged.
@@ -117,10 +109,7 @@ func (q *quorum) open() []object.NodeID {
 }
 
 // hopeless reports whether refusals for good leave some set without enough.
-func (q *quorum) hopeless() bool {
-	reachable := append(q.open(), q.acked...)
-	return slices.ContainsFunc(q.sets, func(s layout.ReplicaSet) bool { return count(s, reachable) < q.need(s) })
-}
+func (q *quorum) hopeless() bool { return !q.enough(q.open()) }
 
 // final reports whether asking the same node again soon is pointless.
 func final(err error) bool {

@@ -47,7 +47,7 @@ func (c *Client) referenceOnce(ctx, caller context.Context, owner blockapi.Owner
 		for chunk := range slices.Chunk(group.hashes, MaxReferences) {
 			g.Go(func() error {
 				err := c.referenceGroup(ctx, owner, group, chunk)
-				if s := (*underReplicatedError)(nil); errors.As(err, &s) {
+				if s, ok := errors.AsType[*underReplicatedError](err); ok {
 					return c.rewrite(caller, owner, s.hashes)
 				}
 				return err
@@ -137,29 +137,22 @@ type references struct {
 
 func (r *references) take(a rpc.Answer) {
 	missing, err := missingFromWire(a.Message, a.Err)
-	if err != nil {
-		r.all.fail(a.From, err)
-		return
-	}
 	for _, h := range missing {
 		if !slices.Contains(r.lacking[h], a.From) {
 			r.lacking[h] = append(r.lacking[h], a.From)
 		}
 	}
-	r.all.ack(a.From)
+	r.all.note(outcome{a.From, err})
 }
 
 // reached reports whether every block is referenced at enough members of each set.
 func (r *references) reached() bool {
-	if !r.all.reached() {
-		return false
-	}
 	for _, lackers := range r.lacking {
 		if r.tooFew(lackers) {
 			return false
 		}
 	}
-	return true
+	return r.all.reached()
 }
 
 // tooFew reports whether the nodes that answered are no quorum without lackers.

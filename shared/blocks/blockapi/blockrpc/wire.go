@@ -1,6 +1,7 @@
 package blockrpc
 
 import (
+	"cmp"
 	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/proto"
 
@@ -33,6 +34,12 @@ func marshal(m proto.Message) ([]byte, error) {
 	return head, fault.Wrap(fault.Internal, err, "encode %T", m)
 }
 
+// toMessage encodes m as a message without a payload.
+func toMessage(m proto.Message) (rpc.Message, error) {
+	head, err := marshal(m)
+	return rpc.Message{Head: head}, err
+}
+
 func unmarshal(head []byte, m proto.Message) error {
 	return fault.Wrap(fault.Invalid, proto.Unmarshal(head, m), "decode %T", m)
 }
@@ -57,13 +64,12 @@ func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 	if !object.ValidKey(o.Key) {
 		return o, fault.New(fault.Invalid, "owner without a valid key")
 	}
-	if err := fixed(o.Bucket[:], w.GetBucket(), "bucket id"); err != nil {
-		return o, err
-	}
-	if err := fixed(o.Version[:], w.GetVersion(), "version id"); err != nil {
-		return o, err
-	}
-	return o, fixed(o.Manifest[:], w.GetManifest(), "manifest id")
+	err = cmp.Or(
+		fixed(o.Bucket[:], w.GetBucket(), "bucket id"),
+		fixed(o.Version[:], w.GetVersion(), "version id"),
+		fixed(o.Manifest[:], w.GetManifest(), "manifest id"),
+	)
+	return o, err
 }
 
 // putToWire encodes a put. plainSum is the checksum of the content that was hashed. A compressed
@@ -173,14 +179,9 @@ func releaseToWire(r blockapi.Released) *blockpb.Release {
 
 func releaseFromWire(w *blockpb.Release) (r blockapi.Released, err error) {
 	r.Key, r.Settled = string(w.GetKey()), w.GetSettled()
-	if err := fixed(r.Bucket[:], w.GetBucket(), "bucket id"); err != nil {
-		return r, err
+	err = cmp.Or(fixed(r.Bucket[:], w.GetBucket(), "bucket id"), fixed(r.Version[:], w.GetVersion(), "version id"))
+	if err == nil && len(w.GetManifest()) > 0 {
+		err = fixed(r.Manifest[:], w.GetManifest(), "manifest id")
 	}
-	if err := fixed(r.Version[:], w.GetVersion(), "version id"); err != nil {
-		return r, err
-	}
-	if len(w.GetManifest()) == 0 {
-		return r, nil
-	}
-	return r, fixed(r.Manifest[:], w.GetManifest(), "manifest id")
+	return r, err
 }
