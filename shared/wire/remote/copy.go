@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/md5"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -111,7 +112,7 @@ func bytesSource(data []byte) *Source {
 	return &Source{Size: int64(len(data)), Read: func(_ context.Context, s Span, use func(io.Reader, int64) error) error {
 		content := data[s.Offset : s.Offset+cmp.Or(s.Length, int64(len(data)))]
 		return use(bytes.NewReader(content), int64(len(content)))
-	}, ETag: hexMD5(md5.Sum(data))}
+	}, ETag: fmt.Sprintf("%x", md5.Sum(data))}
 }
 
 // writeInterval is the delay between writes to one key at a store that lacks the feature

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,15 +77,11 @@ func (h *Head) Checksum() Checksum {
 
 // Described returns the headers that a copy of the version preserves: see Object.Header.
 func (h *Head) Described() http.Header {
+	standard := []string{"Content-Type", "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires", "X-Amz-Website-Redirect-Location"}
 	kept := http.Header{}
 	for name, values := range h.Header {
-		switch name {
-		case "Content-Type", "Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires", "X-Amz-Website-Redirect-Location":
+		if slices.Contains(standard, name) || strings.HasPrefix(name, metaPrefix) {
 			kept[name] = values
-		default:
-			if strings.HasPrefix(name, metaPrefix) {
-				kept[name] = values
-			}
 		}
 	}
 	return kept

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash"
@@ -22,8 +21,6 @@ import (
 // maxPutBytes is the largest body that all S3 providers accept in one request. Cloudflare R2's
 // limit is 5 MiB less than 5 GiB.
 const maxPutBytes = 5<<30 - 5<<20
-
-func hexMD5(sum [md5.Size]byte) string { return hex.EncodeToString(sum[:]) }
 
 // piece is the content of one request: a whole object or a part. The embedded Part holds the size
 // and the checksums, if known.
