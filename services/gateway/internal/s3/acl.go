@@ -348,8 +348,7 @@ func (a *API) putObjectACL(c *call) (*httpd.Response, error) {
 // aclResponse returns an AccessControlPolicy document with the owner's full control and the given
 // grants.
 func (a *API) aclResponse(c *call, grants setting.ACL) *httpd.Response {
-	x := s3xml.New()
-	x.Root("AccessControlPolicy")
+	x := s3xml.NewDocument("AccessControlPolicy")
 	writeUser(x, "Owner", a.Owner)
 	x.Start("AccessControlList")
 	x.Start("Grant")
@@ -367,7 +366,6 @@ func (a *API) aclResponse(c *call, grants setting.ACL) *httpd.Response {
 		x.End("Grant")
 	}
 	x.End("AccessControlList")
-	x.End("AccessControlPolicy")
 	return c.respondWith(x)
 }
 

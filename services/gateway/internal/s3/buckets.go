@@ -58,8 +58,7 @@ func (a *API) listBuckets(c *caller) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := s3xml.New()
-	x.Root("ListAllMyBucketsResult")
+	x := s3xml.NewDocument("ListAllMyBucketsResult")
 	writeUser(x, "Owner", a.Owner)
 	x.Start("Buckets")
 	last, more, n := "", false, 0
@@ -79,7 +78,6 @@ func (a *API) listBuckets(c *caller) (*httpd.Response, error) {
 		x.Element("ContinuationToken", makeToken(last))
 	}
 	x.Optional("Prefix", p.prefix)
-	x.End("ListAllMyBucketsResult")
 	return c.respondWith(x), nil
 }
 

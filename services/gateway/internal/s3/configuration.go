@@ -94,10 +94,8 @@ func (a *API) getConfiguration(c *call) (*httpd.Response, error) {
 	case conf.root == "", conf.several && c.query.has("id"):
 		return nil, fail(conf.Code, "")
 	}
-	x := s3xml.New()
-	x.Root(conf.root)
+	x := s3xml.NewDocument(conf.root)
 	x.Raw(conf.inner)
-	x.End(conf.root)
 	return c.respondWith(x), nil
 }
 

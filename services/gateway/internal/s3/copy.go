@@ -167,12 +167,10 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 }
 
 func copyResult(c *call, info *objects.Info) *httpd.Response {
-	x := s3xml.New()
-	x.Root("CopyObjectResult")
+	x := s3xml.NewDocument("CopyObjectResult")
 	x.Time("LastModified", info.Modified)
 	x.ETag(info.ETag)
 	writeChecksum(x, info.Checksum, true)
-	x.End("CopyObjectResult")
 	resp := c.respondWith(x)
 	resp.Set(hdrVersion, info.VersionID)
 	resp.Set(hdrFromVersion, info.SourceVersionID)

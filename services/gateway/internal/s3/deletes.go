@@ -127,8 +127,7 @@ func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := s3xml.New()
-	x.Root("DeleteResult")
+	x := s3xml.NewDocument("DeleteResult")
 	for i, done := range a.deleteAll(c, entries, bypass) {
 		o := &entries[i]
 		c.batch.add(o.Key, cmp.Or(o.VersionID, done.VersionID), done.Err)
@@ -152,7 +151,6 @@ func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
 			x.End("Deleted")
 		}
 	}
-	x.End("DeleteResult")
 	return c.respondWith(x), nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"net/http"
 	"runtime/debug"
 	"time"
 
@@ -45,8 +44,7 @@ func (a *API) serveWithKeepAlive(c *call, do slowOperation) (*httpd.Response, er
 		return out.resp, out.err
 	case <-time.After(earlyResponseAfter):
 	}
-	resp := c.response(http.StatusOK, 1)
-	resp.Set(hdrContentType, xmlType)
+	resp := c.respondBody(xmlType, nil)
 	resp.Stream, resp.Length = &keepAliveReader{c: c, cancel: cancel, done: done, rest: []byte(s3xml.Declaration)}, -1
 	return resp, nil
 }

@@ -76,7 +76,7 @@ func (a *API) listObjects(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.begin()
+	l.begin("ListBucketResult")
 	l.x.Key("Marker", l.in.After, l.urlEncode)
 	if page.More && l.in.Delimiter != "" {
 		l.x.Key("NextMarker", page.Next, l.urlEncode)
@@ -107,7 +107,7 @@ func (a *API) listObjectsV2(c *call) (*httpd.Response, error) {
 	if err := l.readMetadata(page.Objects); err != nil {
 		return nil, err
 	}
-	l.begin()
+	l.begin("ListBucketResult")
 	if continued {
 		l.x.Element("ContinuationToken", token)
 	} else if start != "" {
@@ -128,13 +128,8 @@ func (a *API) page(c *call, in objects.ListInput) (objects.Listing, error) {
 	return a.Store.List(c.ctx, in)
 }
 
-func (l *listing) begin() {
-	l.x = s3xml.NewPooled()
-	if l.versions {
-		l.x.Root("ListVersionsResult")
-	} else {
-		l.x.Root("ListBucketResult")
-	}
+func (l *listing) begin(root string) {
+	l.x = s3xml.NewPooled(root)
 	l.x.Element("Name", l.c.at.bucket)
 	l.x.Key("Prefix", l.in.Prefix, l.urlEncode)
 	if l.in.Delimiter != "" {
@@ -147,17 +142,11 @@ func (l *listing) begin() {
 }
 
 func (l *listing) finish(a *API, page *objects.Listing) *httpd.Response {
-	x := l.x
-	x.Bool("IsTruncated", page.More)
+	l.x.Bool("IsTruncated", page.More)
 	for i := range page.Objects {
 		l.entry(a, "Contents", page.Objects, i)
 	}
-	return l.end("ListBucketResult", page.Prefixes)
-}
-
-func (l *listing) end(root string, prefixes []string) *httpd.Response {
-	writePrefixes(l.x, prefixes, l.urlEncode)
-	l.x.End(root)
+	writePrefixes(l.x, page.Prefixes, l.urlEncode)
 	return l.c.respondWithPooled(l.x)
 }
 
@@ -258,7 +247,7 @@ func (a *API) listVersions(c *call) (*httpd.Response, error) {
 	if err := l.readMetadata(page.Versions); err != nil {
 		return nil, err
 	}
-	l.begin()
+	l.begin("ListVersionsResult")
 	x := l.x
 	x.Key("KeyMarker", in.AfterKey, l.urlEncode)
 	x.Element("VersionIdMarker", in.AfterVersion)
@@ -274,5 +263,6 @@ func (a *API) listVersions(c *call) (*httpd.Response, error) {
 		}
 		l.entry(a, element, page.Versions, i)
 	}
-	return l.end("ListVersionsResult", page.Prefixes), nil
+	writePrefixes(x, page.Prefixes, l.urlEncode)
+	return c.respondWithPooled(x), nil
 }

@@ -309,11 +309,9 @@ func (a *API) getRetention(c *call) (*httpd.Response, error) {
 	if info.Retention.Mode == objects.Unlocked {
 		return nil, fail(noObjectLock, "")
 	}
-	x := s3xml.New()
-	x.Root("Retention")
+	x := s3xml.NewDocument("Retention")
 	x.Element("Mode", modeName(info.Retention))
 	x.Element("RetainUntilDate", info.Retention.Until.UTC().Format(lockTime))
-	x.End("Retention")
 	return c.respondWith(x), nil
 }
 
@@ -325,9 +323,7 @@ func (a *API) getLegalHold(c *call) (*httpd.Response, error) {
 	if info.Hold == objects.Unheld {
 		return nil, fail(noObjectLock, "")
 	}
-	x := s3xml.New()
-	x.Root("LegalHold")
+	x := s3xml.NewDocument("LegalHold")
 	x.Element("Status", holdName(info.Hold))
-	x.End("LegalHold")
 	return c.respondWith(x), nil
 }

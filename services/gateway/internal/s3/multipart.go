@@ -44,12 +44,10 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 		return nil, err
 	}
 	c.recordEncryption(c.sseKey == nil && a.encryptsAtRest(), c.keyName())
-	x := s3xml.New()
-	x.Root("InitiateMultipartUploadResult")
+	x := s3xml.NewDocument("InitiateMultipartUploadResult")
 	x.Element("Bucket", c.at.bucket)
 	x.Echo("Key", c.at.key)
 	x.Element("UploadId", id.String())
-	x.End("InitiateMultipartUploadResult")
 	resp := c.respondWith(x)
 	if in.Checksum != "" {
 		resp.Set(hdrAlgorithm, string(in.Checksum))
@@ -131,12 +129,10 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 			return nil, ofMarker(err)
 		}
 		c.recordEncryption(part.Sealed, part.KeyName)
-		x := s3xml.New()
-		x.Root("CopyPartResult")
+		x := s3xml.NewDocument("CopyPartResult")
 		x.Time("LastModified", part.Modified)
 		x.ETag(part.ETag)
 		writeChecksum(x, part.Checksum, false)
-		x.End("CopyPartResult")
 		resp := c.respondWith(x)
 		resp.Set(hdrFromVersion, part.SourceVersionID)
 		return resp, nil
@@ -274,14 +270,12 @@ func (r *request) wholeSize() (int64, error) {
 func completed(c *call, info *objects.Info) *httpd.Response {
 	c.clientEncrypted.Store(info.Metadata.Encrypted())
 	c.recordEncryption(info.Sealed, info.Metadata.KeyName)
-	x := s3xml.New()
-	x.Root("CompleteMultipartUploadResult")
+	x := s3xml.NewDocument("CompleteMultipartUploadResult")
 	x.Element("Location", c.fullURL())
 	x.Element("Bucket", c.at.bucket)
 	x.Echo("Key", c.at.key)
 	x.ETag(info.ETag)
 	writeChecksum(x, info.Checksum, true)
-	x.End("CompleteMultipartUploadResult")
 	resp := c.respondWith(x)
 	resp.Set(hdrVersion, info.VersionID)
 	c.setExpirationHeader(resp, info)
@@ -319,8 +313,7 @@ func (a *API) listParts(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := s3xml.NewPooled()
-	x.Root("ListPartsResult")
+	x := s3xml.NewPooled("ListPartsResult")
 	x.Element("Bucket", c.at.bucket)
 	if urlEncode {
 		x.Key("Key", c.at.key, true)
@@ -349,7 +342,6 @@ func (a *API) listParts(c *call) (*httpd.Response, error) {
 		writeChecksum(x, p.Checksum, false)
 		x.End("Part")
 	}
-	x.End("ListPartsResult")
 	resp := c.respondWithPooled(x)
 	c.setAbortHeaders(resp, page.Started)
 	return resp, nil

@@ -335,8 +335,7 @@ func (a *API) getAttributes(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, c.readFailed(err, &info)
 	}
-	x := s3xml.New()
-	x.Root("GetObjectAttributesResponse")
+	x := s3xml.NewDocument("GetObjectAttributesResponse")
 	if asked["ETag"] {
 		x.Element("ETag", info.ETag)
 	}
@@ -355,7 +354,6 @@ func (a *API) getAttributes(c *call) (*httpd.Response, error) {
 	if asked["ObjectSize"] {
 		x.Int("ObjectSize", info.Size)
 	}
-	x.End("GetObjectAttributesResponse")
 	resp := c.respondWith(x)
 	resp.Set(hdrVersion, info.VersionID)
 	resp.Set(hdrLastModified, info.Modified.UTC().Format(http.TimeFormat))

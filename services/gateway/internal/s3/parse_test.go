@@ -242,7 +242,7 @@ func BenchmarkListing(b *testing.B) {
 	c := &call{caller: &caller{request: &request{req: &requestForBench, at: target{bucket: "b"}}}}
 	for b.Loop() {
 		l := listing{c: c}
-		l.begin()
+		l.begin("ListBucketResult")
 		l.finish(a, &page).Stream.Close()
 	}
 	b.ReportMetric(float64(maxPage)*float64(b.N)/b.Elapsed().Seconds(), "keys/s")

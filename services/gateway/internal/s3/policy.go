@@ -3,7 +3,6 @@ package s3
 import (
 	"io"
 	"net/http"
-	"strconv"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
@@ -17,10 +16,7 @@ func (a *API) getPolicy(c *call) (*httpd.Response, error) {
 	if c.bucket.Policy == nil {
 		return a.getConfiguration(c)
 	}
-	resp := c.response(http.StatusOK, 1)
-	resp.Set(hdrContentType, "application/json")
-	resp.Body = []byte(c.bucket.Policy.String())
-	return resp, nil
+	return c.respondBody("application/json", []byte(c.bucket.Policy.String())), nil
 }
 
 func (a *API) putPolicy(c *call) (*httpd.Response, error) {
@@ -79,9 +75,7 @@ func (a *API) getPolicyStatus(c *call) (*httpd.Response, error) {
 	if c.bucket.Policy == nil {
 		return a.getConfiguration(c)
 	}
-	x := s3xml.New()
-	x.Root("PolicyStatus")
-	x.Element("IsPublic", strconv.FormatBool(c.bucket.Policy.Public()))
-	x.End("PolicyStatus")
+	x := s3xml.NewDocument("PolicyStatus")
+	x.Bool("IsPublic", c.bucket.Policy.Public())
 	return c.respondWith(x), nil
 }

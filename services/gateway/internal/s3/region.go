@@ -45,14 +45,11 @@ func (a *API) isRegion(name string) bool {
 
 func (a *API) getBucketLocation(c *call) (*httpd.Response, error) {
 	at := cmp.Or(string(c.bucket.Location), a.Region)
-	x := s3xml.New()
 	if at == oldestRegion { // S3 reports us-east-1 as an empty element
-		x.Raw(`<LocationConstraint xmlns="` + s3xml.Namespace + `"/>`)
-		return c.respondWith(x), nil
+		return c.respondBody(xmlType, []byte(s3xml.Declaration+`<LocationConstraint xmlns="`+s3xml.Namespace+`"/>`)), nil
 	}
-	x.Root("LocationConstraint")
+	x := s3xml.NewDocument("LocationConstraint")
 	x.Text(at)
-	x.End("LocationConstraint")
 	return c.respondWith(x), nil
 }
 

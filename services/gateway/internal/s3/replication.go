@@ -83,8 +83,5 @@ func (a *API) getReplicationMetrics(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp := c.response(http.StatusOK, 1)
-	resp.Set(hdrContentType, "application/json")
-	resp.Body = body
-	return resp, nil
+	return c.respondBody("application/json", body), nil
 }

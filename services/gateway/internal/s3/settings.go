@@ -2,7 +2,6 @@ package s3
 
 import (
 	"cmp"
-	"net/http"
 	"reflect"
 	"strings"
 
@@ -49,10 +48,8 @@ func (c *call) respondXML(root string, doc any) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp := c.response(http.StatusOK, 2)
-	resp.Set(hdrContentType, xmlType)
+	resp := c.respondBody(xmlType, text)
 	writeHeaderFields(resp, doc)
-	resp.Body = text
 	return resp, nil
 }
 

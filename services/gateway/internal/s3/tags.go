@@ -83,10 +83,8 @@ func (a *API) getObjectTagging(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	resp := c.response(http.StatusOK, 2)
-	resp.Set(hdrContentType, xmlType)
+	resp := c.respondBody(xmlType, text)
 	resp.Set(hdrVersion, info.VersionID)
-	resp.Body = text
 	return resp, nil
 }
 

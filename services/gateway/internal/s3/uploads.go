@@ -33,8 +33,7 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := s3xml.NewPooled()
-	x.Root("ListMultipartUploadsResult")
+	x := s3xml.NewPooled("ListMultipartUploadsResult")
 	x.Element("Bucket", c.at.bucket)
 	x.Key("KeyMarker", in.AfterKey, urlEncode)
 	x.Element("UploadIdMarker", in.AfterUpload)
@@ -56,7 +55,6 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 		a.writeUploadEntry(x, &page.Uploads[i], urlEncode)
 	}
 	writePrefixes(x, page.Prefixes, urlEncode)
-	x.End("ListMultipartUploadsResult")
 	return c.respondWithPooled(x), nil
 }
 

@@ -13,19 +13,24 @@ import (
 
 const xmlType = "application/xml"
 
-// respondWith returns a 200 response with a finished document as its body.
-func (r *request) respondWith(x *s3xml.Writer) *httpd.Response {
-	resp := r.response(http.StatusOK, 1)
-	resp.Set(hdrContentType, xmlType)
-	resp.Body = x.Bytes()
+// respondBody returns a 200 response with the given body.
+func (r *request) respondBody(contentType string, body []byte) *httpd.Response {
+	resp := r.response(http.StatusOK, 2)
+	resp.Set(hdrContentType, contentType)
+	resp.Body = body
 	return resp
+}
+
+// respondWith finishes a document, and returns a 200 response with the document as its body.
+func (r *request) respondWith(x *s3xml.Writer) *httpd.Response {
+	return r.respondBody(xmlType, x.Finish())
 }
 
 // respondWithPooled is respondWith for a pooled document, which is recycled once it has been sent.
 func (r *request) respondWithPooled(x *s3xml.Writer) *httpd.Response {
-	resp := r.response(http.StatusOK, 1)
-	resp.Set(hdrContentType, xmlType)
-	resp.Stream, resp.Length = x.Reader(), int64(len(x.Bytes()))
+	resp := r.respondBody(xmlType, nil)
+	resp.Length = int64(len(x.Finish()))
+	resp.Stream = x.Reader()
 	return resp
 }
 

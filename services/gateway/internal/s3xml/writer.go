@@ -30,9 +30,12 @@ func Marshal(root string, v any) ([]byte, error) {
 
 // Writer builds an XML document by appending to a buffer. Writer avoids encoding/xml because
 // listings spend most of their time writing XML. The zero value writes no XML declaration.
-type Writer struct{ b []byte }
+type Writer struct {
+	b    []byte
+	root string // the element that Finish closes
+}
 
-// New returns a Writer for a short document.
+// New returns a Writer for a short document whose root element the caller writes.
 func New() *Writer { return &Writer{b: append(make([]byte, 0, 512), Declaration...)} }
 
 var pool = sync.Pool{New: func() any { return new(Writer) }}
@@ -40,11 +43,26 @@ var pool = sync.Pool{New: func() any { return new(Writer) }}
 // maxPooled is the capacity of the largest buffer that returns to the pool.
 const maxPooled = 4 << 20
 
-// NewPooled returns a Writer for a long document. Send the document with Reader.
-func NewPooled() *Writer {
+// NewDocument returns a Writer for a short document, and opens its root element in S3's namespace.
+func NewDocument(root string) *Writer { return &Writer{appendRoot(make([]byte, 0, 512), root), root} }
+
+// NewPooled is like NewDocument, for a long document. Send the document with Reader.
+func NewPooled(root string) *Writer {
 	x := pool.Get().(*Writer)
-	x.b = append(x.b[:0], Declaration...)
+	x.b, x.root = appendRoot(x.b[:0], root), root
 	return x
+}
+
+func appendRoot(b []byte, name string) []byte {
+	b = append(b, Declaration+"<"...)
+	b = append(b, name...)
+	return append(b, ` xmlns="`+Namespace+`">`...)
+}
+
+// Finish closes the root element that NewDocument or NewPooled opened, and returns the document.
+func (x *Writer) Finish() []byte {
+	x.End(x.root)
+	return x.b
 }
 
 // Bytes returns the document written so far.
@@ -52,13 +70,6 @@ func (x *Writer) Bytes() []byte { return x.b }
 
 // Raw appends markup without escaping it.
 func (x *Writer) Raw(markup string) { x.b = append(x.b, markup...) }
-
-// Root opens the root element, with S3's namespace.
-func (x *Writer) Root(name string) {
-	x.b = append(x.b, '<')
-	x.b = append(x.b, name...)
-	x.b = append(x.b, ` xmlns="`+Namespace+`">`...)
-}
 
 // Start writes a start tag.
 func (x *Writer) Start(name string) {
