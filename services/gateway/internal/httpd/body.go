@@ -46,8 +46,13 @@ func (b *Body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Count is how many bytes have been read.
-func (b *Body) Count() int64 { return b.got }
+// Count returns the number of bytes read so far, which is 0 for a nil Body.
+func (b *Body) Count() int64 {
+	if b == nil {
+		return 0
+	}
+	return b.got
+}
 
 // left is how much of the body is unread; -1 when nobody knows.
 func (b *Body) left() int64 {

@@ -96,9 +96,6 @@ func (t *connTable) note(c net.Conn, state fasthttp.ConnState) {
 			c.Close()
 			return
 		}
-		if t.used == nil {
-			t.used = make(map[net.Conn]bool)
-		}
 		t.used[c] = false
 	case fasthttp.StateClosed, fasthttp.StateHijacked:
 		delete(t.used, c)

@@ -7,6 +7,7 @@
 package httpd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -139,21 +140,14 @@ type Config struct {
 
 // withDefaults fills unset limits.
 func (c Config) withDefaults() Config {
-	def(&c.MaxRequests, 512)
-	def(&c.MaxDownloads, 6*c.MaxRequests)
-	def(&c.MaxParked, 16<<10)
-	def(&c.MaxIdleConns, max(2048, 4*c.MaxRequests))
-	def(&c.HeaderBytes, 16<<10)
-	def(&c.HeaderTimeout, 30*time.Second)
-	def(&c.StallTimeout, 60*time.Second)
-	def(&c.IdleTimeout, 3*time.Minute)
-	def(&c.Grace, 20*time.Second)
+	c.MaxRequests = cmp.Or(c.MaxRequests, 512)
+	c.MaxDownloads = cmp.Or(c.MaxDownloads, 6*c.MaxRequests)
+	c.MaxParked = cmp.Or(c.MaxParked, 16<<10)
+	c.MaxIdleConns = cmp.Or(c.MaxIdleConns, max(2048, 4*c.MaxRequests))
+	c.HeaderBytes = cmp.Or(c.HeaderBytes, 16<<10)
+	c.HeaderTimeout = cmp.Or(c.HeaderTimeout, 30*time.Second)
+	c.StallTimeout = cmp.Or(c.StallTimeout, 60*time.Second)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, 3*time.Minute)
+	c.Grace = cmp.Or(c.Grace, 20*time.Second)
 	return c
-}
-
-func def[T comparable](v *T, to T) {
-	var zero T
-	if *v == zero {
-		*v = to
-	}
 }

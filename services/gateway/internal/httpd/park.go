@@ -89,9 +89,6 @@ func (p *parking) add(w *parkedRequest) bool {
 	if p.stopped || !p.places.Try(w.tenant, 1) {
 		return false
 	}
-	if p.all == nil {
-		p.all = map[*parkedRequest]struct{}{}
-	}
 	p.all[w] = struct{}{}
 	p.running.Add(1)
 	return true

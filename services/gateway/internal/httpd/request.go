@@ -3,8 +3,7 @@ package httpd
 import (
 	"bytes"
 	"crypto/tls"
-	"encoding/binary"
-	"encoding/hex"
+	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -67,10 +66,8 @@ func newRequest(c *fasthttp.RequestCtx) *Request {
 		r.TLSVersion = strings.TrimPrefix(tls.VersionName(state.Version), "TLS ")
 	}
 	r.Remote, r.Local = addrPort(c.RemoteAddr()), addrPort(c.LocalAddr())
-	if n := h.ContentLength(); n >= 0 {
+	if n := h.ContentLength(); n >= -1 {
 		r.ContentLength = int64(n)
-	} else if n == -1 {
-		r.ContentLength = -1
 	}
 	// fasthttp fills in a length where the client gave none.
 	r.HasLength = r.Header(fasthttp.HeaderContentLength) != ""
@@ -87,13 +84,7 @@ func addrPort(a net.Addr) netip.AddrPort {
 }
 
 // newID returns sixteen hexadecimal digits in capitals.
-func newID() string {
-	var number [8]byte
-	var digits [2 * len(number)]byte
-	binary.BigEndian.PutUint64(number[:], rand.Uint64())
-	hex.Encode(digits[:], number[:])
-	return string(bytes.ToUpper(digits[:]))
-}
+func newID() string { return fmt.Sprintf("%016X", rand.Uint64()) }
 
 // splitTarget cuts a request target at the first '?'. An absolute-form target
 // loses its scheme and authority: the Host field says the same.

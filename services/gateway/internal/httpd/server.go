@@ -80,7 +80,8 @@ func New(cfg Config, h Handler, log *slog.Logger) *Server {
 		slots: fairshare.PerTenant(int64(cfg.MaxRequests)), documents: fairshare.New(documentBytes),
 		// A download needs up to two descriptors: its socket and a spool file.
 		downloads: fairshare.PerTenant(int64(min(uint64(cfg.MaxDownloads), connlimit.MaxOpenFiles()/6))),
-		parked:    parking{places: fairshare.PerTenant(int64(cfg.MaxParked))},
+		parked:    parking{places: fairshare.PerTenant(int64(cfg.MaxParked)), all: map[*parkedRequest]struct{}{}},
+		conns:     connTable{used: map[net.Conn]bool{}},
 		methods:   slices.Concat(fiber.DefaultMethods, cfg.Methods), longest: math.MaxInt,
 	}
 	s.copies.New = func() any { return new([copyBytes]byte) }
@@ -112,7 +113,7 @@ func New(cfg Config, h Handler, log *slog.Logger) *Server {
 		switch {
 		case continued(c.Request.Header.RawHeaders()):
 			s.reject(c, Malformed)
-		case !s.known(c.Method()): // Fiber answers those itself, in plain text
+		case !slices.Contains(s.methods, string(c.Method())): // Fiber answers those itself, in plain text
 			s.reject(c, MethodUnknown)
 		default:
 			routed(c)
@@ -139,10 +140,6 @@ func (s *Server) reject(c *fasthttp.RequestCtx, p Problem) {
 // see other headers.
 func continued(raw []byte) bool {
 	return bytes.Contains(raw, []byte("\n ")) || bytes.Contains(raw, []byte("\n\t"))
-}
-
-func (s *Server) known(method []byte) bool {
-	return slices.ContainsFunc(s.methods, func(m string) bool { return string(method) == m })
 }
 
 // Serve accepts connections from ln until ctx ends. It then lets requests under

@@ -34,10 +34,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	if s.left == 0 {
 		return 0, io.EOF
 	}
-	if int64(len(p)) > s.left {
-		p = p[:s.left]
-	}
-	n, err := s.src.Read(p)
+	n, err := s.src.Read(p[:min(int64(len(p)), s.left)])
 	s.account(n)
 	s.deadline.write()
 	if err != nil && s.left > 0 {
