@@ -139,9 +139,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	status := resp.Status
 	resp.Done = func(sent int64, err error) {
 		out := webapi.Outcome{Op: op, Status: status, Out: sent, Took: a.Now().Sub(start), Request: r, About: a.requestInfo(x, resp), Span: root.Context()}
-		if r.Body != nil {
-			out.In = r.Body.Count()
-		}
+		out.In = r.Body.Count()
 		if err != nil {
 			a.Log.WarnContext(ctx, "response aborted", "request", r.ID, "op", op, "sent", sent, "error", err, "failed_nodes", failednodes.Of(err))
 			root.Broken(err)

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"regexp"
@@ -108,10 +109,6 @@ func (conf *createConfiguration) settings(lock string, owned setting.Ownership) 
 }
 
 func (a *API) createBucket(c *caller) (*httpd.Response, error) {
-	region := c.identity.Region // where the bucket is in the eyes of the client
-	if region == "" {
-		region = a.Region
-	}
 	var conf createConfiguration
 	if c.req.ContentLength != 0 {
 		if err := c.document(&conf); err != nil {
@@ -122,9 +119,6 @@ func (a *API) createBucket(c *caller) (*httpd.Response, error) {
 		}
 		if err := a.checkLocation(c, conf.LocationConstraint); err != nil {
 			return nil, err
-		}
-		if conf.LocationConstraint != "" {
-			region = conf.LocationConstraint
 		}
 	}
 	if catalog.ValidBucketName(c.at.bucket) != nil {
@@ -155,6 +149,7 @@ func (a *API) createBucket(c *caller) (*httpd.Response, error) {
 	err = a.createInRegion(c, conf.LocationConstraint, settings)
 	switch {
 	case fault.Is(err, fault.AlreadyExists), fault.Is(err, fault.Denied):
+		region := cmp.Or(conf.LocationConstraint, c.identity.Region, a.Region) // where the client expects the bucket
 		if err := a.thereAlready(c, region, err); err != nil {
 			return nil, err
 		}

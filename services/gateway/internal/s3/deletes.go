@@ -107,11 +107,7 @@ func reference(doc []byte) (c rune, size int) {
 }
 
 func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
-	body, err := c.body(maxLongXMLBytes)
-	if err != nil {
-		return nil, err
-	}
-	raw, err := readDocument(body, maxLongXMLBytes)
+	raw, err := readDocument(c.bodySource(maxLongXMLBytes))
 	if err != nil {
 		return nil, err
 	}

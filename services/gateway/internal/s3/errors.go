@@ -192,8 +192,7 @@ func describe(err error) *webapi.Error {
 	if r, ok := errors.AsType[*objects.Refusal](e.Cause); ok && errors.Is(r, objects.ErrWrongSize) {
 		e.Detail = fmt.Sprintf("The provided 'x-amz-mp-object-size' header value %d does not match what was computed: %d", r.Limit, r.Size)
 	}
-	var tag *setting.TagError
-	if errors.As(e.Cause, &tag) {
+	if tag, ok := errors.AsType[*setting.TagError](e.Cause); ok {
 		e.Extra = append(e.Extra, httpd.Field{Name: "TagKey", Value: tag.Key})
 		if tag.Value != nil {
 			e.Extra = append(e.Extra, httpd.Field{Name: "TagValue", Value: *tag.Value})

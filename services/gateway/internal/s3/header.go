@@ -142,12 +142,7 @@ func (c *caller) hoist() error {
 // visible reports whether s can stand in a header field as it is: printable
 // ASCII.
 func visible(s string) bool {
-	for i := 0; i < len(s); i++ {
-		if s[i] < ' ' || s[i] > '~' {
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
 // noControl reports whether s is free of control characters, which would break
@@ -159,12 +154,8 @@ func noControl(s string) bool {
 // httpTime reads a date of a condition; a bad one counts as absent (RFC 9110,
 // section 13.1.3).
 func httpTime(s string) (t time.Time) {
-	if s == "" {
-		return t
-	}
-	t, err := http.ParseTime(s)
-	if err != nil {
-		return time.Time{}
+	if s != "" {
+		t, _ = http.ParseTime(s) // zero after an error
 	}
 	return t
 }

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/base64"
 	"strconv"
 	"strings"
@@ -174,7 +175,7 @@ func (l *listing) entry(a *API, element string, page []objects.Info, i int) {
 		writeUser(x, "Owner", a.Owner)
 	}
 	if !o.DeleteMarker {
-		x.Element("StorageClass", orDefault(o.Metadata.StorageClass, "STANDARD"))
+		x.Element("StorageClass", cmp.Or(o.Metadata.StorageClass, "STANDARD"))
 	}
 	if l.metadata != nil {
 		writeListedMetadata(x, &l.metadata[i])

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/textproto"
@@ -96,7 +97,7 @@ func listedHeaders(m *objects.Metadata) map[string]string {
 		return map[string]string{textproto.CanonicalMIMEHeaderKey(hdrClientKey + "algorithm"): aes256}
 	}
 	headers := map[string]string{
-		"content-type": orDefault(m.ContentType, defaultType), "cache-control": m.CacheControl, "content-disposition": m.ContentDisposition,
+		"content-type": cmp.Or(m.ContentType, defaultType), "cache-control": m.CacheControl, "content-disposition": m.ContentDisposition,
 		"content-encoding": m.ContentEncoding, "content-language": m.ContentLanguage, "expires": m.Expires,
 	}
 	maps.DeleteFunc(headers, func(_, value string) bool { return value == "" })

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"mime"
 	"net/http"
 	"strconv"
@@ -24,25 +25,26 @@ var storageClasses = map[string]bool{
 	"ONEZONE_IA": true, "INTELLIGENT_TIERING": true, "GLACIER_IR": true,
 }
 
-// said reads what a request says about the object it creates.
-func (r *request) said() (m objects.Metadata, err error) {
+// metadata parses the metadata of a new object, including the name of its KMS key.
+func (c *call) metadata() (m objects.Metadata, err error) {
 	m = objects.Metadata{
-		ContentType:        r.header("Content-Type"),
-		CacheControl:       r.header("Cache-Control"),
-		ContentDisposition: r.header("Content-Disposition"),
-		ContentEncoding:    withoutChunked(r.header("Content-Encoding")),
-		ContentLanguage:    r.header("Content-Language"),
-		Expires:            r.header("Expires"),
-		WebsiteRedirect:    r.header(hdrRedirect),
+		ContentType:        c.header("Content-Type"),
+		CacheControl:       c.header("Cache-Control"),
+		ContentDisposition: c.header("Content-Disposition"),
+		ContentEncoding:    withoutChunked(c.header("Content-Encoding")),
+		ContentLanguage:    c.header("Content-Language"),
+		Expires:            c.header("Expires"),
+		WebsiteRedirect:    c.header(hdrRedirect),
+		KeyName:            c.keyName(),
 	}
 	if to := m.WebsiteRedirect; to != "" && !strings.HasPrefix(to, "/") &&
 		!strings.HasPrefix(to, "http://") && !strings.HasPrefix(to, "https://") {
 		return m, fail(invalidRedirect, "")
 	}
-	if m.StorageClass, err = r.storageClass(); err != nil {
+	if m.StorageClass, err = c.storageClass(); err != nil {
 		return m, err
 	}
-	m.User, err = r.userMetadata()
+	m.User, err = c.userMetadata()
 	return m, err
 }
 
@@ -147,7 +149,7 @@ func encodeText(v string) string {
 func describeObject(resp *httpd.Response, info *objects.Info) {
 	m := &info.Metadata
 	describeState(resp, info)
-	resp.Set(hdrContentType, orDefault(m.ContentType, defaultType))
+	resp.Set(hdrContentType, cmp.Or(m.ContentType, defaultType))
 	resp.Set("Accept-Ranges", "bytes")
 	resp.Set("Cache-Control", m.CacheControl)
 	resp.Set("Content-Disposition", m.ContentDisposition)
@@ -173,13 +175,6 @@ func describeState(resp *httpd.Response, info *objects.Info) {
 	}
 }
 
-func orDefault(v, otherwise string) string {
-	if v == "" {
-		return otherwise
-	}
-	return v
-}
-
 func quote(etag string) string { return `"` + etag + `"` }
 
 func unquote(etag string) string {
@@ -188,11 +183,4 @@ func unquote(etag string) string {
 		return etag[1 : len(etag)-1]
 	}
 	return etag
-}
-
-// metadata is what the request says of a new object, and the named key that is to seal the object.
-func (c *call) metadata() (objects.Metadata, error) {
-	m, err := c.said()
-	m.KeyName = c.keyName()
-	return m, err
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
-	"hangar.example/hangar.git/services/gateway/internal/content"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
@@ -210,11 +209,7 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 	// Checksums in the headers are about the object, not about this body.
 	src := c.bodySource(maxLongXMLBytes)
 	src.ForeignChecksum = true
-	body, err := content.New(src)
-	if err != nil {
-		return nil, err
-	}
-	raw, err := readDocument(body, maxLongXMLBytes)
+	raw, err := readDocument(src)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -12,19 +13,14 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 )
 
+const hdrDecodedLength = "x-amz-decoded-content-length"
+
 // checkLength refuses content of unknown length, and more than may come at once.
 func (r *request) checkLength() error {
 	empty := r.lenient && r.req.ContentLength == 0 // in HTTP, a request without framing has no body
 	if !r.req.HasLength && !empty && r.header(hdrDecodedLength) == "" {
 		return fail(missingContentLength, "")
 	}
-	return r.checkSize()
-}
-
-const hdrDecodedLength = "x-amz-decoded-content-length"
-
-// checkSize refuses a body that is too large by what the request's head says of it.
-func (r *request) checkSize() error {
 	size := r.req.ContentLength
 	if decoded, ok := offset(r.header(hdrDecodedLength)); ok {
 		size = decoded
@@ -54,34 +50,28 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	if c.unpacks() && replica == nil {
 		return a.unpack(c)
 	}
-	meta, err := c.metadata()
-	if err != nil {
+	in := objects.PutInput{Location: c.location(), Secret: c.sseKey, Replica: replica}
+	if in.Metadata, err = c.metadata(); err != nil {
 		return nil, err
 	}
-	with, err := a.newObjectAttributes(c)
-	if err != nil {
+	if in.Attributes, err = a.newObjectAttributes(c); err != nil {
 		return nil, err
 	}
 	if !c.identity.Payload.Proven() && replica == nil { // MinIO sends no checksum over TLS
-		if err := c.checkLockChecksum(&with); err != nil {
+		if err := c.checkLockChecksum(&in.Attributes); err != nil {
 			return nil, err
 		}
 	}
-	cond, err := c.writeConditions()
-	if err != nil {
+	if in.If, err = c.writeConditions(); err != nil {
 		return nil, err
 	}
-	written, err := c.sourceTime()
-	if err != nil {
+	if in.Modified, err = c.sourceTime(); err != nil {
 		return nil, err
 	}
-	body, err := c.body(maxPutBytes)
-	if err != nil {
+	if in.Body, err = c.body(maxPutBytes); err != nil {
 		return nil, err
 	}
-	info, err := a.Store.Put(c.ctx, objects.PutInput{
-		Location: c.location(), Body: body, Metadata: meta, Attributes: with, If: cond, Secret: c.sseKey, Modified: written, Replica: replica,
-	})
+	info, err := a.Store.Put(c.ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -231,12 +221,7 @@ func (r *request) overrides() ([]httpd.Field, error) {
 		if !noControl(p.value) {
 			return nil, fail(invalidArgument, "The parameter %q holds control characters.", p.name)
 		}
-		if name != "expires" {
-			name = http.CanonicalHeaderKey(name)
-		} else {
-			name = "Expires"
-		}
-		fields = append(fields, httpd.Field{Name: name, Value: p.value})
+		fields = append(fields, httpd.Field{Name: http.CanonicalHeaderKey(name), Value: p.value})
 	}
 	return fields, nil
 }
@@ -349,7 +334,7 @@ func (a *API) getAttributes(c *call) (*httpd.Response, error) {
 		writeObjectParts(x, &info, after, limit)
 	}
 	if asked["StorageClass"] {
-		x.Element("StorageClass", orDefault(info.Metadata.StorageClass, "STANDARD"))
+		x.Element("StorageClass", cmp.Or(info.Metadata.StorageClass, "STANDARD"))
 	}
 	if asked["ObjectSize"] {
 		x.Int("ObjectSize", info.Size)

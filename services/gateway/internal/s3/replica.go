@@ -187,9 +187,7 @@ func (c *call) setReplicaHeaders(resp *httpd.Response, info *objects.Info, headO
 	if info.Replica {
 		resp.Set(hdrReplicaStatus, "REPLICA")
 	} else if headOnly && c.api.Progress != nil { // costs extra reads, so GET omits it
-		if status := c.api.Progress(c.ctx, c.bucket, info).String(); status != "" {
-			resp.Set(hdrReplicaStatus, status)
-		}
+		resp.Set(hdrReplicaStatus, c.api.Progress(c.ctx, c.bucket, info).String())
 	}
 	if len(info.Tags) > 0 && c.header(hdrTagDirective) == "ACCESS" && c.may("GetObjectTagging") {
 		tags := url.Values{}

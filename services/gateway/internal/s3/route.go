@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -137,10 +138,7 @@ var (
 )
 
 func lookup(s selector) *route {
-	r := routes[s]
-	if r == nil {
-		r = settings[s]
-	}
+	r := cmp.Or(routes[s], settings[s])
 	if conf, ok := configurations[s.sub]; r == nil && ok && s.scope == onBucket {
 		switch {
 		case s.method == get:

@@ -59,7 +59,7 @@ func (a *API) putSetting(c *call) (*httpd.Response, error) {
 	if err := c.document(s3xml.Strict(k.About().S3.Root, doc)); err != nil {
 		return nil, err
 	}
-	readHeaderFields(c, doc)
+	forEachHeaderField(doc, func(name string, v reflect.Value) { v.SetString(c.header(name)) })
 	change, err := k.Read(doc)
 	if err == nil {
 		change, err = c.withLogWriter(change)
@@ -123,10 +123,6 @@ func forEachHeaderField(doc any, do func(name string, v reflect.Value)) {
 			do(name, v.Field(i))
 		}
 	}
-}
-
-func readHeaderFields(c *call, doc any) {
-	forEachHeaderField(doc, func(name string, v reflect.Value) { v.SetString(c.header(name)) })
 }
 
 func writeHeaderFields(resp *httpd.Response, doc any) {

@@ -38,10 +38,7 @@ func (r *request) respondWithPooled(x *s3xml.Writer) *httpd.Response {
 // policies may ask for what is in the body before the operation does.
 func (c *caller) document(v any) error {
 	c.rawOnce.Do(func() {
-		var body *content.Body
-		if body, c.rawErr = c.body(maxXMLBytes); c.rawErr == nil {
-			c.raw, c.rawErr = readDocument(body, maxXMLBytes)
-		}
+		c.raw, c.rawErr = readDocument(c.bodySource(maxXMLBytes))
 		if c.lenient {
 			c.raw = standardDocument(c.route.op, c.raw)
 		}
@@ -52,13 +49,17 @@ func (c *caller) document(v any) error {
 	return parseXML(c.raw, v)
 }
 
-// readDocument reads body to its end, so that its signature and checksums have
+// readDocument reads a body to its end, so that its signature and checksums have
 // been verified before anything is believed. What it returns is UTF-8, unless the
 // document says otherwise.
-func readDocument(body io.Reader, limit int64) ([]byte, error) {
-	raw, err := io.ReadAll(io.LimitReader(body, limit+1))
-	if err == nil && int64(len(raw)) > limit {
-		err = fail(malformedXML, "The document exceeds %d bytes.", limit)
+func readDocument(src content.Source) ([]byte, error) {
+	body, err := content.New(src)
+	if err != nil {
+		return nil, err
+	}
+	raw, err := io.ReadAll(io.LimitReader(body, src.Limit+1))
+	if err == nil && int64(len(raw)) > src.Limit {
+		err = fail(malformedXML, "The document exceeds %d bytes.", src.Limit)
 	}
 	return charset.UTF8(raw), err
 }
