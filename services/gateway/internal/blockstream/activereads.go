@@ -27,9 +27,6 @@ func (p *Pipeline) BeginRead(v object.VersionID) (end func()) {
 	a, read := &p.active, &activeRead{v, time.Now()}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.reads == nil {
-		a.reads = make(map[*activeRead]bool)
-	}
 	a.reads[read] = true
 	return func() {
 		a.mu.Lock()

@@ -53,6 +53,7 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		cfg: cfg, rows: rows, blocks: blocks, log: log,
 		buffers: newBuffers(blocks, cfg.WriteMemory, cfg.BlockBytes),
 		reads:   newTokens(cfg.ReadMemory, cfg.BlockBytes),
+		active:  activeReads{reads: map[*activeRead]bool{}},
 	}
 }
 

@@ -260,6 +260,9 @@ type GetInput struct {
 	AllParts bool
 	// BeforeBlocks, unless nil, is called before Get waits for content that is stored in blocks.
 	BeforeBlocks func()
+	// OwnMemory gives the reader a small, separate memory budget. If a replication target hangs,
+	// the reads for that target then take no memory from client reads.
+	OwnMemory bool
 	// Secret is the key that the object was encrypted with.
 	Secret *clientkey.Key
 }

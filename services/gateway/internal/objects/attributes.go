@@ -166,7 +166,7 @@ func (to Alteration) apply(a *record.Attributes, tags record.Tags, now time.Time
 		return nil
 	}
 	if !mayRetain(a.Retention, *to.Retention, now, to.Bypass) {
-		return named(fault.Denied, ErrLocked, "it is retained until %s", a.Retention.Until.Format(time.RFC3339))
+		return fault.Wrap(fault.Denied, ErrLocked, "it is retained until %s", a.Retention.Until.Format(time.RFC3339))
 	}
 	a.Retention = *to.Retention
 	return nil

@@ -105,7 +105,9 @@ func (s *Service) Run(ctx context.Context) error {
 	defer sweeps.Wait()
 	sweeps.Go(func() { s.reportLongReads(ctx) })
 	due := make(chan waiting, maxWaiting)
-	sweeps.Go(func() { s.sweepWaiting(ctx, due) })
+	for range sweptAtOnce {
+		sweeps.Go(func() { s.sweepWaiting(ctx, due) })
+	}
 	return s.passHints(ctx, due)
 }
 
@@ -172,23 +174,17 @@ const sweptAtOnce = 8
 
 // sweepWaiting looks at manifest rows once they are due, which they are in order.
 func (s *Service) sweepWaiting(ctx context.Context, due <-chan waiting) {
-	var sweeping sync.WaitGroup
-	for range sweptAtOnce {
-		sweeping.Go(func() {
-			for {
-				select {
-				case <-ctx.Done():
-					return
-				case w := <-due:
-					if patience.Sleep(ctx, max(0, w.due.Sub(s.cfg.Now()))) != nil {
-						return
-					}
-					s.sweepPrefix(ctx, w)
-				}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case w := <-due:
+			if patience.Sleep(ctx, max(0, w.due.Sub(s.cfg.Now()))) != nil {
+				return
 			}
-		})
+			s.sweepPrefix(ctx, w)
+		}
 	}
-	sweeping.Wait()
 }
 
 func (s *Service) sweepPrefix(ctx context.Context, w waiting) {

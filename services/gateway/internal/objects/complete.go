@@ -219,7 +219,7 @@ func (s *Service) pickParts(ctx context.Context, in CompleteInput, as cipher, he
 	}
 	for i, p := range in.Parts {
 		if i > 0 && p.Number <= in.Parts[i-1].Number {
-			return nil, nil, named(fault.Invalid, &Refusal{Err: ErrInvalidPartOrder, Upload: in.Upload.String()},
+			return nil, nil, fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidPartOrder, Upload: in.Upload.String()},
 				"part %d is listed after part %d", p.Number, in.Parts[i-1].Number)
 		}
 	}
@@ -247,7 +247,7 @@ func (s *Service) pickParts(ctx context.Context, in CompleteInput, as cipher, he
 	}
 	for _, p := range picked[:len(picked)-1] {
 		if p.Manifest.Size < s.cfg.MinPartBytes {
-			return nil, nil, named(fault.Invalid, &Refusal{Err: ErrEntityTooSmall, Size: p.Manifest.Size, Limit: s.cfg.MinPartBytes, Part: p.number, ETag: etag(p.MD5, 0)},
+			return nil, nil, fault.Wrap(fault.Invalid, &Refusal{Err: ErrEntityTooSmall, Size: p.Manifest.Size, Limit: s.cfg.MinPartBytes, Part: p.number, ETag: etag(p.MD5, 0)},
 				"part %d has %d bytes, but the minimum is %d", p.number, p.Manifest.Size, s.cfg.MinPartBytes)
 		}
 	}
@@ -267,7 +267,7 @@ func matchPart(want CompletePart, have record.PartHead, held versions.HeldUpload
 	case stated.Algorithm == "":
 		return nil
 	case algorithm != "" && stated.Algorithm != algorithm:
-		return named(fault.Invalid, ErrBadDigest, "The %s you specified for part %d did not match what we received.",
+		return fault.Wrap(fault.Invalid, ErrBadDigest, "The %s you specified for part %d did not match what we received.",
 			strings.ToLower(string(stated.Algorithm)), want.Number)
 	case algorithm == "" || !bytes.Equal(stated.Value, have.Digest):
 		return invalidPart(want, held, "has another checksum")
@@ -276,7 +276,7 @@ func matchPart(want CompletePart, have record.PartHead, held versions.HeldUpload
 }
 
 func invalidPart(p CompletePart, held versions.HeldUpload, why string) error {
-	return named(fault.Invalid, &Refusal{Err: ErrInvalidPart, Upload: held.ID.String(), Part: p.Number, ETag: bareETag(p.ETag)}, "part %d %s", p.Number, why)
+	return fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidPart, Upload: held.ID.String(), Part: p.Number, ETag: bareETag(p.ETag)}, "part %d %s", p.Number, why)
 }
 
 // assemble makes the object out of its parts.
@@ -303,7 +303,7 @@ func (s *Service) assemble(in CompleteInput, held versions.HeldUpload, parts []p
 		return head, body, tooLarge(head.Size, MaxObjectBytes)
 	}
 	if in.Size >= 0 && in.Size != head.Size {
-		return head, body, named(fault.Invalid, &Refusal{Err: ErrWrongSize, Size: head.Size, Limit: in.Size}, "%d bytes, not %d", head.Size, in.Size)
+		return head, body, fault.Wrap(fault.Invalid, &Refusal{Err: ErrWrongSize, Size: head.Size, Limit: in.Size}, "%d bytes, not %d", head.Size, in.Size)
 	}
 	if err := checkMode(held.Head, in.FullObject); err != nil {
 		return head, body, err
@@ -373,7 +373,7 @@ func wholeChecksum(held versions.HeldUpload, stated Checksum, parts []pickedPart
 		return a, nil, fault.Wrap(fault.Invalid, err, "checksum of the whole")
 	}
 	if stated.Algorithm != "" && !bytes.Equal(stated.Value, sum) {
-		return a, nil, named(fault.Invalid, ErrBadDigest, "The %s you specified did not match the calculated checksum.", algorithm)
+		return a, nil, fault.Wrap(fault.Invalid, ErrBadDigest, "The %s you specified did not match the calculated checksum.", algorithm)
 	}
 	return a, sum, nil
 }

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -25,10 +26,8 @@ var algorithms = [...]ChecksumAlgorithm{
 
 // stored is the stored number of a.
 func (a ChecksumAlgorithm) stored() (record.Algorithm, error) {
-	for n, name := range algorithms {
-		if name == a {
-			return record.Algorithm(n), nil
-		}
+	if n := slices.Index(algorithms[:], a); n >= 0 {
+		return record.Algorithm(n), nil
 	}
 	return 0, invalid("unknown checksum algorithm %q", string(a))
 }

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"errors"
@@ -106,11 +107,8 @@ func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
 // It reads the content if these are not known.
 func (s *Service) makeWhole(ctx context.Context, in CopyInput, f *found) error {
 	f.knowOnlyPart()
-	a, have := in.Checksum, algorithms[f.head.Checksum]
-	inParts := f.head.Parts > 0
-	if a == "" {
-		a = have
-	}
+	have, inParts := algorithms[f.head.Checksum], f.head.Parts > 0
+	a := cmp.Or(in.Checksum, have)
 	if a == "" && (inParts || f.body.Kind == record.Inline) {
 		a = CRC64NVME // of an object that an older gateway stored
 	}

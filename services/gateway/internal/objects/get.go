@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -21,6 +20,7 @@ type found struct {
 	latest bool
 	// storedTags are the tags as the row has them, whatever becomes of head.
 	storedTags record.Tags
+	ownMemory  bool // see GetInput.OwnMemory
 	// cipher is what the content is encrypted with; see unlock.
 	cipher
 }
@@ -70,7 +70,7 @@ func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f
 }
 
 func deleteMarker(at Location) error {
-	return named(fault.NotFound, &Refusal{Err: ErrDeleteMarker}, "version %s of %q", at.VersionID, at.Key)
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrDeleteMarker}, "version %s of %q", at.VersionID, at.Key)
 }
 
 // info is what clients are told of what was found.
@@ -99,11 +99,7 @@ func (s *Service) Head(ctx context.Context, at Location) (Info, error) {
 // Get implements Store. With ErrNotModified, a failed condition or a delete marker the
 // Info is filled in all the same: the answer tells of it.
 func (s *Service) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, error) {
-	decode := (*record.Object).Body
-	if in.HeadOnly && !in.AllParts && in.PartNumber == 0 {
-		decode = (*record.Object).Summary
-	}
-	return s.get(ctx, in.Location, in.Secret, !in.HeadOnly, decode, func(info *Info, body record.ObjectBody) error {
+	return s.get(ctx, in, func(info *Info, body record.ObjectBody) error {
 		if err := in.If.check(*info, s.now()); err != nil {
 			return err
 		}
@@ -120,23 +116,28 @@ func (s *Service) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, er
 }
 
 // get reads an object's row, lets choose judge it and choose the bytes wanted,
-// and opens those if content is set.
-func (s *Service) get(ctx context.Context, at Location, secret *clientkey.Key, content bool, decode decodeBody, choose func(*Info, record.ObjectBody) error) (Info, io.ReadCloser, error) {
+// and opens those unless in.HeadOnly is set.
+func (s *Service) get(ctx context.Context, in GetInput, choose func(*Info, record.ObjectBody) error) (Info, io.ReadCloser, error) {
+	at, decode := in.Location, (*record.Object).Body
+	if in.HeadOnly && !in.AllParts && in.PartNumber == 0 {
+		decode = (*record.Object).Summary
+	}
 	// An object that is replaced between the reading of its row and of its
 	// first block may be gone already: then the new one is read.
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
 		f, err := s.findBy(ctx, at, decode)
 		if err == nil {
-			err = s.unlock(at, &f, secret)
+			err = s.unlock(at, &f, in.Secret)
 		}
 		info := s.info(at, f)
 		if err != nil {
 			return info, nil, err
 		}
-		if err := choose(&info, f.body); err != nil || !content {
+		if err := choose(&info, f.body); err != nil || in.HeadOnly {
 			return info, nil, err
 		}
+		f.ownMemory = in.OwnMemory
 		r, err := s.open(ctx, at, &f, info.Offset, info.Length)
 		if err == nil {
 			return info, r, nil
@@ -173,7 +174,7 @@ func locate(info *Info, body record.ObjectBody, rng *Range, part int) error {
 		last = info.Size - 1
 	}
 	if first >= info.Size || first > last {
-		return named(fault.Invalid, &Refusal{Err: ErrInvalidRange, Size: info.Size},
+		return fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidRange, Size: info.Size},
 			"the range lies outside of the object, which has %d bytes", info.Size)
 	}
 	info.Offset, info.Length = first, last-first+1
@@ -194,8 +195,7 @@ func locatePart(info *Info, body record.ObjectBody, number int) error {
 	for _, p := range body.Parts {
 		if p.Number == number {
 			info.Offset, info.Length = offset, p.Manifest.Size
-			part := describePart(info, p)
-			info.Part = &part
+			info.Part = new(describePart(info, p))
 			return nil
 		}
 		offset += p.Manifest.Size
@@ -204,7 +204,7 @@ func locatePart(info *Info, body record.ObjectBody, number int) error {
 }
 
 func noSuchPart(number, count int) error {
-	return named(fault.Invalid, &Refusal{Err: ErrInvalidPartNum, Part: number, Parts: count}, "no part %d of %d", number, count)
+	return fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidPartNum, Part: number, Parts: count}, "no part %d of %d", number, count)
 }
 
 // describePart is what is known of a part of an object.
@@ -224,14 +224,14 @@ func (c ReadConditions) check(info Info, now time.Time) error {
 	case modified:
 		return unfulfilled(condition)
 	}
-	return named(fault.Precondition, ErrNotModified, "as the client knows it")
+	return fault.Wrap(fault.Precondition, ErrNotModified, "as the client knows it")
 }
 
 // checkSource is check for the source of a copy, where no condition means
 // "not modified".
 func (c ReadConditions) checkSource(info Info, now time.Time) error {
 	if condition, _ := c.unfulfilled(info, now); condition != noCondition {
-		return named(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition, OfSource: true}, "of the source")
+		return fault.Wrap(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition, OfSource: true}, "of the source")
 	}
 	return nil
 }

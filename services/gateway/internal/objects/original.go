@@ -49,11 +49,3 @@ func (s *Service) Original(ctx context.Context, at Location) (*Original, error) 
 	}
 	return o, nil
 }
-
-type ownMemoryKey struct{}
-
-// WithOwnMemory returns a context in which each Get has a small, separate memory budget. If a
-// replication target hangs, the reads for that target then take no memory from client reads.
-func WithOwnMemory(ctx context.Context) context.Context {
-	return context.WithValue(ctx, ownMemoryKey{}, true)
-}

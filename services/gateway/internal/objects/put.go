@@ -309,7 +309,7 @@ func (s *Service) checkHead(c WriteConditions, key string, head *record.ObjectHe
 }
 
 func conflict(key string, condition Condition) error {
-	return named(fault.Conflict, &Refusal{Err: ErrConflict, Condition: condition, Key: key}, "%q", key)
+	return fault.Wrap(fault.Conflict, &Refusal{Err: ErrConflict, Condition: condition, Key: key}, "%q", key)
 }
 
 // Delete implements Store.

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync/atomic"
@@ -119,25 +120,18 @@ type Config struct {
 	Confirmed func() time.Time
 }
 
-func orDefault[T comparable](v *T, standard T) {
-	var zero T
-	if *v == zero {
-		*v = standard
-	}
-}
-
 func (c Config) withDefaults() Config {
-	orDefault(&c.InlineBytes, 32<<10)
-	orDefault(&c.BlockBytes, 1<<20)
-	orDefault(&c.PageBlocks, 1024)
-	orDefault(&c.WriteWindow, 8)
-	orDefault(&c.ReadWindow, 4)
-	orDefault(&c.WriteMemory, 64<<20)
-	orDefault(&c.ReadMemory, 64<<20)
-	orDefault(&c.MinPartBytes, MinPartBytes)
-	orDefault(&c.ClaimAfter, time.Minute)
-	orDefault(&c.Grace, 15*time.Minute)
-	orDefault(&c.SweepAge, 48*time.Hour)
+	c.InlineBytes = cmp.Or(c.InlineBytes, 32<<10)
+	c.BlockBytes = cmp.Or(c.BlockBytes, 1<<20)
+	c.PageBlocks = cmp.Or(c.PageBlocks, 1024)
+	c.WriteWindow = cmp.Or(c.WriteWindow, 8)
+	c.ReadWindow = cmp.Or(c.ReadWindow, 4)
+	c.WriteMemory = cmp.Or(c.WriteMemory, 64<<20)
+	c.ReadMemory = cmp.Or(c.ReadMemory, 64<<20)
+	c.MinPartBytes = cmp.Or(c.MinPartBytes, MinPartBytes)
+	c.ClaimAfter = cmp.Or(c.ClaimAfter, time.Minute)
+	c.Grace = cmp.Or(c.Grace, 15*time.Minute)
+	c.SweepAge = cmp.Or(c.SweepAge, 48*time.Hour)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -145,24 +139,6 @@ func (c Config) withDefaults() Config {
 		c.Confirmed = c.Now
 	}
 	return c
-}
-
-// Validate reports the first setting that cannot work.
-func (c Config) Validate() error {
-	c = c.withDefaults()
-	switch {
-	case c.BlockBytes < 1 || c.BlockBytes > blockapi.MaxBlockBytes:
-		return invalid("blocks of %d bytes; at most %d", c.BlockBytes, blockapi.MaxBlockBytes)
-	case c.InlineBytes < 0 || c.InlineBytes > c.BlockBytes:
-		return invalid("inline objects of %d bytes; at most the block size, %d", c.InlineBytes, c.BlockBytes)
-	case c.PageBlocks < 1 || c.PageBlocks > record.MaxPageBlocks:
-		return invalid("%d blocks in a row; at most %d", c.PageBlocks, record.MaxPageBlocks)
-	case blockstream.StallLimit*c.ClaimAfter > blockapi.MaxUnclaimed:
-		return invalid("claims after %s; at most %s", c.ClaimAfter, blockapi.MaxUnclaimed/blockstream.StallLimit)
-	case c.WriteWindow < 1 || c.ReadWindow < 1:
-		return invalid("windows of %d and %d blocks; at least 1", c.WriteWindow, c.ReadWindow)
-	}
-	return nil
 }
 
 // Service implements Store over rows and blocks. Besides the requests' own
@@ -216,28 +192,23 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 
 func (s *Service) now() time.Time { return s.cfg.Now().Truncate(time.Millisecond).UTC() }
 
-// named makes a fault of one of this package's Err values.
-func named(k fault.Kind, err error, msg string, args ...any) error {
-	return fault.Wrap(k, err, msg, args...)
-}
-
 func noSuchKey(key string) error {
-	return named(fault.NotFound, &Refusal{Err: ErrNoSuchKey, Key: key}, "%q", key)
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrNoSuchKey, Key: key}, "%q", key)
 }
 
 func noSuchUpload(upload object.VersionID) error {
 	id := upload.String()
-	return named(fault.NotFound, &Refusal{Err: ErrNoSuchUpload, Upload: id}, "upload %s", id)
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrNoSuchUpload, Upload: id}, "upload %s", id)
 }
 
 // unfulfilled says which condition does not hold.
 func unfulfilled(condition Condition) error {
-	return named(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition}, "of the object")
+	return fault.Wrap(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition}, "of the object")
 }
 
 // tooLarge refuses what has more bytes than S3 allows.
 func tooLarge(size, most int64) error {
-	return named(fault.Invalid, &Refusal{Err: ErrEntityTooLarge, Size: size, Limit: most}, "%d bytes; at most %d", size, most)
+	return fault.Wrap(fault.Invalid, &Refusal{Err: ErrEntityTooLarge, Size: size, Limit: most}, "%d bytes; at most %d", size, most)
 }
 
 func invalid(msg string, args ...any) error { return fault.New(fault.Invalid, msg, args...) }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -520,4 +521,22 @@ func TestKeysAndMetadataAreChecked(t *testing.T) {
 // manifest describes plaintext content of the given size.
 func (w *world) manifest(id object.ManifestID, size int64) record.Manifest {
 	return record.Manifest{ID: id, Size: size, BlockBytes: w.cfg.BlockBytes, PageBlocks: w.cfg.PageBlocks}
+}
+
+// Validate reports the first setting that cannot work.
+func (c Config) Validate() error {
+	c = c.withDefaults()
+	switch {
+	case c.BlockBytes < 1 || c.BlockBytes > blockapi.MaxBlockBytes:
+		return invalid("blocks of %d bytes; at most %d", c.BlockBytes, blockapi.MaxBlockBytes)
+	case c.InlineBytes < 0 || c.InlineBytes > c.BlockBytes:
+		return invalid("inline objects of %d bytes; at most the block size, %d", c.InlineBytes, c.BlockBytes)
+	case c.PageBlocks < 1 || c.PageBlocks > record.MaxPageBlocks:
+		return invalid("%d blocks in a row; at most %d", c.PageBlocks, record.MaxPageBlocks)
+	case blockstream.StallLimit*c.ClaimAfter > blockapi.MaxUnclaimed:
+		return invalid("claims after %s; at most %s", c.ClaimAfter, blockapi.MaxUnclaimed/blockstream.StallLimit)
+	case c.WriteWindow < 1 || c.ReadWindow < 1:
+		return invalid("windows of %d and %d blocks; at least 1", c.WriteWindow, c.ReadWindow)
+	}
+	return nil
 }

@@ -35,9 +35,7 @@ func (s *Service) closeWriter(ctx context.Context, w *blockstream.Writer, commit
 	if claimed {
 		ctx, done := cleanupContext(ctx)
 		defer done()
-		if err := s.streams.Unclaim(ctx, o); err != nil {
-			s.log.WarnContext(ctx, "cannot remove the claim of an upload; it will expire", "error", err)
-		}
+		s.logCleanup(ctx, "cannot remove the claim of an upload; it will expire", s.streams.Unclaim(ctx, o))
 	}
 	if !committed {
 		s.hint(hint{
@@ -50,7 +48,7 @@ func (s *Service) closeWriter(ctx context.Context, w *blockstream.Writer, commit
 // open returns a reader for a byte range of a version's content.
 func (s *Service) open(ctx context.Context, at Location, f *found, offset, length int64) (io.ReadCloser, error) {
 	return s.streams.Open(ctx, blockstream.Source{
-		Bucket: at.Bucket, Version: f.head.Version, Body: f.body, Cipher: f.forBlocks(), OwnMemory: ctx.Value(ownMemoryKey{}) != nil,
+		Bucket: at.Bucket, Version: f.head.Version, Body: f.body, Cipher: f.forBlocks(), OwnMemory: f.ownMemory,
 	}, offset, length)
 }
 

@@ -287,12 +287,12 @@ func (s *Service) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInf
 	if err != nil {
 		return PartInfo{}, err
 	}
-	info, r, err := s.get(ctx, in.Source, in.SourceSecret, true, (*record.Object).Body, func(info *Info, body record.ObjectBody) error {
+	info, r, err := s.get(ctx, GetInput{Location: in.Source, Secret: in.SourceSecret}, func(info *Info, body record.ObjectBody) error {
 		if err := in.SourceIf.checkSource(*info, s.now()); err != nil {
 			return err
 		}
 		if rng := in.Range; rng != nil && (rng.First < 0 || rng.Last < 0 || rng.Last >= info.Size) {
-			return named(fault.Invalid, &Refusal{Err: ErrCopyRange, Range: *rng}, "Range specified is not valid for source object of size: %d", info.Size)
+			return fault.Wrap(fault.Invalid, &Refusal{Err: ErrCopyRange, Range: *rng}, "Range specified is not valid for source object of size: %d", info.Size)
 		}
 		if err := locate(info, body, in.Range, 0); err != nil {
 			return err

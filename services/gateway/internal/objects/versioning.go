@@ -269,9 +269,9 @@ func CheckVersion(id string) error {
 }
 
 func invalidVersion(id string) error {
-	return named(fault.Invalid, &Refusal{Err: ErrInvalidVersion, Version: id}, "Invalid version id specified")
+	return fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidVersion, Version: id}, "Invalid version id specified")
 }
 
 func noSuchVersion(at Location) error {
-	return named(fault.NotFound, &Refusal{Err: ErrNoSuchVersion, Key: at.Key, Version: at.VersionID}, "version %s of %q", at.VersionID, at.Key)
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrNoSuchVersion, Key: at.Key, Version: at.VersionID}, "version %s of %q", at.VersionID, at.Key)
 }

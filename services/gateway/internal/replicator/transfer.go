@@ -155,7 +155,7 @@ func (j *job) read(ctx context.Context, o *objects.Original, s remote.Span, use 
 	if s.Length == 0 {
 		return use(strings.NewReader(""))
 	}
-	info, body, err := j.source.Get(objects.WithOwnMemory(ctx), objects.GetInput{Location: o.Location, Range: &objects.Range{First: s.Offset, Last: s.Offset + s.Length - 1}})
+	info, body, err := j.source.Get(ctx, objects.GetInput{Location: o.Location, OwnMemory: true, Range: &objects.Range{First: s.Offset, Last: s.Offset + s.Length - 1}})
 	// Background encryption changes the content id of a null version, so the results of markOf are
 	// compared instead of content ids.
 	if info.VersionID = o.VersionID; errors.Is(err, objects.ErrNoSuchKey) || errors.Is(err, objects.ErrNoSuchVersion) || info.ETag != "" && markOf(&info) != markOf(&o.Info) {
