@@ -82,9 +82,7 @@ func readsMetrics(view *control.View, k *catalog.Key) bool {
 // minioFamilies returns the metrics of one of MinIO's Prometheus endpoints, or nil for an unknown
 // endpoint.
 func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
-	switch page {
-	case "cluster", "node", "bucket":
-	default:
+	if page != "cluster" && page != "node" && page != "bucket" {
 		return nil, nil
 	}
 	held := make([]miniometrics.Bucket, 0, len(buckets))

@@ -25,16 +25,10 @@ const (
 	polyCRC64NVME = 0x9A6C9329AC4BC9B5
 )
 
-func fieldOf(a Algorithm) (field, bool) {
-	switch a {
-	case CRC32:
-		return field{polyCRC32, 1 << 31}, true
-	case CRC32C:
-		return field{polyCRC32C, 1 << 31}, true
-	case CRC64NVME:
-		return field{polyCRC64NVME, 1 << 63}, true
-	}
-	return field{}, false
+var fields = map[Algorithm]field{
+	CRC32:     {polyCRC32, 1 << 31},
+	CRC32C:    {polyCRC32C, 1 << 31},
+	CRC64NVME: {polyCRC64NVME, 1 << 63},
 }
 
 // mul is a·b.
@@ -67,7 +61,7 @@ func (f field) shift(n int64) uint64 {
 // Combine is the checksum of the whole out of those of its parts, in order.
 // It costs no reading; a must be one that Combines.
 func Combine(a Algorithm, parts []Part) ([]byte, error) {
-	f, ok := fieldOf(a)
+	f, ok := fields[a]
 	if !ok {
 		return nil, fmt.Errorf("the full-object %s cannot be computed from the checksums of the parts", a)
 	}
@@ -87,9 +81,7 @@ func Combine(a Algorithm, parts []Part) ([]byte, error) {
 		}
 		crc = f.mul(crc, step) ^ number(p.Value)
 	}
-	var out [8]byte
-	binary.BigEndian.PutUint64(out[:], crc)
-	return append([]byte(nil), out[8-bytes:]...), nil
+	return binary.BigEndian.AppendUint64(nil, crc)[8-bytes:], nil
 }
 
 // number reads a big-endian value of up to 8 bytes.

@@ -75,9 +75,6 @@ func (c *combiner) join(in *insertion) (leads bool) {
 	l := c.lines[in.write.Name]
 	if leads = l == nil; leads {
 		l = &line{}
-		if c.lines == nil {
-			c.lines = map[Name]*line{}
-		}
 		c.lines[in.write.Name] = l
 	}
 	l.waiting = append(l.waiting, in)

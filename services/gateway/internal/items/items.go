@@ -7,6 +7,7 @@ package items
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -122,12 +123,7 @@ type Item struct {
 
 // live reports whether the item has a value that is no deletion.
 func (i *Item) live() bool {
-	for _, v := range i.Values {
-		if !v.Deleted {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(i.Values, func(v causal.Value) bool { return !v.Deleted })
 }
 
 func newItem(sort string, s causal.Set) Item {
@@ -167,7 +163,7 @@ func New(rows metaapi.ItemRows, hub *changes.Hub, cfg Config) *Service {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	return &Service{rows: rows, hub: hub, cfg: cfg, writes: turnstile.New(),
+	return &Service{rows: rows, hub: hub, cfg: cfg, writes: turnstile.New(), combine: combiner{lines: map[Name]*line{}},
 		memory: fairshare.PerTenant(memory), bodies: fairshare.PerTenant(bulk), answers: fairshare.PerTenant(bulk)}
 }
 

@@ -37,8 +37,7 @@ func (s *Service) PollItem(n Name, seen causal.Context) (*Poll[Item], error) {
 		if err != nil || !set.Context().NewerThan(seen) {
 			return nil, err
 		}
-		item := newItem(n.Sort, set)
-		return &item, nil
+		return new(newItem(n.Sort, set)), nil
 	}}, nil
 }
 

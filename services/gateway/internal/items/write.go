@@ -81,13 +81,7 @@ func (s *Service) update(writes []*Write, errs []error) metaapi.Update {
 
 // happened reports whether a write may have left something.
 func happened(err error) bool {
-	switch {
-	case err == nil:
-		return true
-	case fault.Is(err, fault.Indeterminate), fault.Is(err, fault.Internal), fault.Is(err, fault.Canceled):
-		return true
-	}
-	return false
+	return err == nil || fault.Is(err, fault.Indeterminate) || fault.Is(err, fault.Internal) || fault.Is(err, fault.Canceled)
 }
 
 // change is a write of one row by a batch.

@@ -144,7 +144,7 @@ func (a *API) Serve(ctx context.Context, r *httpd.Request) *httpd.Response {
 	if webapi.SetStaleHeaders(resp, c.stale) {
 		resp.Set("Cache-Control", "no-store")
 	}
-	out := webapi.Outcome{Op: op, Status: resp.Status, In: c.received(), About: a.about(c, err)}
+	out := webapi.Outcome{Op: op, Status: resp.Status, In: r.Body.Count(), About: a.about(c, err)}
 	resp.Done = func(sent int64, err error) {
 		c.memory.Release()
 		if err != nil {
@@ -173,14 +173,6 @@ func (a *API) about(c *call, err error) webapi.About {
 	slices.SortFunc(about.Batch, func(a, b audit.Object) int { return strings.Compare(a.Key, b.Key) })
 	about.Batch = slices.Compact(about.Batch)
 	return about
-}
-
-// received counts the bytes of the body so far.
-func (c *call) received() int64 {
-	if c.req.Body == nil {
-		return 0
-	}
-	return c.req.Body.Count()
 }
 
 // account tells what a request came to.

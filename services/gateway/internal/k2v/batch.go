@@ -2,6 +2,7 @@ package k2v
 
 import (
 	"net/http"
+	"slices"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
@@ -106,14 +107,8 @@ func (a *API) readBatch(c *call) (*httpd.Response, error) {
 
 // answerMemory is what an answer may need: its values, and their JSON.
 func answerMemory(all []items.Search) int64 {
-	few := int64(0)
-	for _, q := range all {
-		if !q.Single && (q.Limit == nil || *q.Limit > 16) {
-			return items.AnswerMemory
-		}
-		few++
-	}
-	if few > 64 {
+	large := func(q items.Search) bool { return !q.Single && (q.Limit == nil || *q.Limit > 16) }
+	if len(all) > 64 || slices.ContainsFunc(all, large) {
 		return items.AnswerMemory
 	}
 	return 0

@@ -96,8 +96,7 @@ var table = webapi.Table{
 // describe finds what clients are told of err.
 func describe(err error) *webapi.Error {
 	e := table.Describe(err)
-	var f *fault.Error
-	if errors.Is(err, items.ErrPartial) && errors.As(err, &f) && f.Msg != "" {
+	if f, ok := errors.AsType[*fault.Error](err); ok && errors.Is(err, items.ErrPartial) && f.Msg != "" {
 		// How far a batch came is told, whatever went wrong.
 		e.Detail = f.Msg
 		if e.Status >= http.StatusInternalServerError {

@@ -230,11 +230,10 @@ func decodeList[T any](body io.Reader, limit int, each func(i int, in *T) error)
 
 // ofElement says in which element of a list a mistake is.
 func ofElement(i int, err error) error {
-	var own *webapi.Error
-	if !errors.As(err, &own) {
-		return err
+	if own, ok := errors.AsType[*webapi.Error](err); ok {
+		return fail(own.Code, "Element %d of the list: %s", i+1, own.Text())
 	}
-	return fail(own.Code, "Element %d of the list: %s", i+1, own.Text())
+	return err
 }
 
 func decodeOne(body io.Reader, into any) error {

@@ -98,7 +98,7 @@ func wait[T any](a *API, c *call, poll *items.Poll[T], seconds uint64, word func
 	c.facts.Detach()
 	c.root.Pause(attribute.String(attrRequestID, c.req.ID))
 	return &httpd.Response{Park: &waiting[T]{api: a, poller: pollerOf(a.about(c, nil)), poll: poll, word: word, admission: c.admission, op: c.route.op, cors: c.cors(),
-		in: c.received(), start: c.start, until: until, trace: trace.SpanContextFromContext(c.ctx)}}, nil
+		in: c.req.Body.Count(), start: c.start, until: until, trace: trace.SpanContextFromContext(c.ctx)}}, nil
 }
 
 // waiting is a poll that waits, an httpd.Park. There are thousands: it keeps

@@ -9,7 +9,6 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
-	"google.golang.org/protobuf/proto"
 )
 
 // Bucket is the usage of one bucket.
@@ -139,7 +138,7 @@ func sum(f *dto.MetricFamily, m metric) map[string]float64 {
 }
 
 func family(name, help string, kind dto.MetricType, series ...*dto.Metric) *dto.MetricFamily {
-	return &dto.MetricFamily{Name: proto.String(name), Help: proto.String(help), Type: kind.Enum(), Metric: series}
+	return &dto.MetricFamily{Name: &name, Help: &help, Type: kind.Enum(), Metric: series}
 }
 
 func newMetric(kind dto.MetricType, value float64, name, label string) *dto.Metric {

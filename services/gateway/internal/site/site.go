@@ -278,13 +278,6 @@ func (s *Sites) Expect(_ context.Context, r *httpd.Request) *httpd.Response {
 
 // Fail implements httpd.Handler.
 func (s *Sites) Fail(r *httpd.Request, p httpd.Problem) *httpd.Response {
-	switch p {
-	case httpd.Overloaded:
-		return s.errorPage(r, &webapi.Error{Code: slowDown})
-	case httpd.Panicked:
-		return s.errorPage(r, &webapi.Error{Code: internalError})
-	case httpd.MethodUnknown:
-		return s.errorPage(r, &webapi.Error{Code: methodNotAllowed})
-	}
-	return s.errorPage(r, &webapi.Error{Code: badRequest})
+	codes := map[httpd.Problem]webapi.Code{httpd.Overloaded: slowDown, httpd.Panicked: internalError, httpd.MethodUnknown: methodNotAllowed}
+	return s.errorPage(r, &webapi.Error{Code: cmp.Or(codes[p], badRequest)})
 }

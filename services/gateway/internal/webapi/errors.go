@@ -1,6 +1,7 @@
 package webapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -50,12 +51,7 @@ func (e *Error) Error() string {
 func (e *Error) Unwrap() error { return e.Cause }
 
 // Text is what the error says to people.
-func (e *Error) Text() string {
-	if e.Detail != "" {
-		return e.Detail
-	}
-	return e.Message
-}
+func (e *Error) Text() string { return cmp.Or(e.Detail, e.Message) }
 
 // Fail answers with c; a format replaces its message.
 func Fail(c Code, format string, args ...any) error {
@@ -86,8 +82,7 @@ type Table struct {
 
 // Describe finds what clients are told of err. An Error stays as it is.
 func (t *Table) Describe(err error) *Error {
-	var own *Error
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[*Error](err); ok {
 		return own
 	}
 	kind := fault.KindOf(err)
