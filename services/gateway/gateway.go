@@ -240,9 +240,17 @@ func (g *Gateway) Run(ctx context.Context) error {
 	store := objects.New(g.deps.Rows, g.deps.Blocks, log, g.withClockGuard(objects.Config{
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory), Spool: spool.New(g.cfg.SpoolDir, log),
-		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Attributes: g.attributes, Lifts: g.lifts, Replicas: g.replicas,
-		Encryption: g.encryption, Seals: g.seals, Sealing: g.sealing, Identities: g.identities, Gaps: g.gaps, While: g.deps.While,
-		Limits: g.limits, Notifications: g.notifications, CommonNotes: g.commonNotes, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
+		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Seals: g.seals, While: g.deps.While,
+		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
+
+		Attributes:  g.required(feature.Versions, "An object with tags or a lock"),
+		Replicas:    g.required(feature.Replicas, "A replica"),
+		Encryption:  g.required(feature.ClientKeys, "Encryption with a customer-provided key (SSE-C)"),
+		Lifts:       g.reached(feature.Holds),
+		Sealing:     g.reached(feature.Seals),
+		Identities:  g.reached(feature.Identities),
+		Gaps:        g.reached(feature.Rewind),
+		CommonNotes: g.reached(feature.Replicas),
 	}))
 	g.store.Store(store)
 	seen := newMetrics(g.deps.Telemetry.Registry, "s3")
@@ -368,28 +376,15 @@ func (g *Gateway) notifications(id object.BucketID) setting.Notifications {
 	return nil
 }
 
-// commonNotes reports whether every process that sends events reads notes for several targets.
-func (g *Gateway) commonNotes() bool { return g.deps.View().Cluster.Level >= feature.Replicas }
-
-// attributes refuses tags and locks of objects that some process could not read.
-func (g *Gateway) attributes() error {
-	return g.deps.View().Cluster.Require(feature.Versions, "An object with tags or a lock")
+// reached returns a function that reports whether every process can read the formats of level l.
+func (g *Gateway) reached(l feature.Level) func() bool {
+	return func() bool { return g.deps.View().Cluster.Level >= l }
 }
 
-// lifts reports whether every process can read that a legal hold was lifted.
-func (g *Gateway) lifts() bool { return g.deps.View().Cluster.Level >= feature.Holds }
-
-// identities reports whether every process can read when a replica arrived.
-func (g *Gateway) identities() bool { return g.deps.View().Cluster.Level >= feature.Identities }
-
-// replicas refuses replicas while some process cannot read their ids.
-func (g *Gateway) replicas() error {
-	return g.deps.View().Cluster.Require(feature.Replicas, "A replica")
-}
-
-// encryption refuses keys of clients while some process would take ciphertext for content.
-func (g *Gateway) encryption() error {
-	return g.deps.View().Cluster.Require(feature.ClientKeys, "Encryption with a customer-provided key (SSE-C)")
+// required returns a function that refuses a feature while some process would misread its data,
+// for example by taking ciphertext for content.
+func (g *Gateway) required(l feature.Level, title string) func() error {
+	return func() error { return g.deps.View().Cluster.Require(l, title) }
 }
 
 // retention is what a new version gets that does not ask for another.

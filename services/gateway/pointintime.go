@@ -8,11 +8,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/forward"
-	"hangar.example/hangar.git/shared/domain/feature"
 )
-
-// gaps reports whether every process can read the gaps in a version history.
-func (g *Gateway) gaps() bool { return g.deps.View().Cluster.Level >= feature.Rewind }
 
 // pointInTimeEdge rewinds and clones buckets for admin processes, and passes other requests on.
 type pointInTimeEdge struct {

@@ -27,9 +27,6 @@ func (g *Gateway) unsealed() error {
 	return g.deps.View().Cluster.Require(feature.Seals, "Server-side encryption (SSE-S3)")
 }
 
-// sealing reports whether every process supports encryption at rest.
-func (g *Gateway) sealing() bool { return g.deps.View().Cluster.Level >= feature.Seals }
-
 // checkKeyring fails while the gateway cannot decrypt the secrets of access keys, and therefore
 // refuses every signed request.
 func (g *Gateway) checkKeyring() error {
