@@ -46,6 +46,10 @@ func TestServerSideEncryption(t *testing.T) {
 			t.Errorf("%s %s: %d %v %s", c.method, c.path, a.StatusCode, a.Header, a.body)
 		}
 	}
+	e.wants("put", e.request(owner, "PUT", "/photos/k", nil, "Content-Type", "image/png", "X-Amz-Meta-By", "me"), http.StatusOK)
+	if a := e.request(owner, "GET", "/photos?list-type=2&metadata=true", nil); !strings.Contains(a.body, "<X-Amz-Meta-By>me<") || !strings.Contains(a.body, "image/png") {
+		t.Errorf("the listing lacks encrypted metadata: %s", a.body)
+	}
 	e.request(owner, "GET", "/photos/k", nil, name, "AES256").want(t, "a read that asks for encryption", 400, "InvalidArgument")
 	if a := e.request(owner, "GET", "/photos?encryption", nil); !strings.Contains(a.body, "<SSEAlgorithm>AES256<") {
 		t.Errorf("the default: %s", a.body)

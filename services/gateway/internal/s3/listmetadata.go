@@ -70,11 +70,13 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 	if fault.Is(headErr, fault.Denied) && fault.Is(tagsErr, fault.Denied) {
 		return m, nil
 	}
-	info, err := c.api.Store.Head(metaapi.WithAdmission(c.ctx, right), objects.Location{Bucket: c.bucket.ID, Key: entry.Key, VersionID: s.version})
+	// Unlike Head, Get decrypts metadata that is encrypted at rest.
+	at := objects.Location{Bucket: c.bucket.ID, Key: entry.Key, VersionID: s.version}
+	info, _, err := c.api.Store.Get(metaapi.WithAdmission(c.ctx, right), objects.GetInput{Location: at, HeadOnly: true})
 	if fault.Is(err, fault.NotFound) && !errors.Is(err, access.ErrNoSuchBucket) {
 		return m, nil // deleted since it was listed
 	}
-	if err != nil {
+	if lacksClientKey := fault.Is(err, fault.Invalid) && info.Metadata.Encrypted(); err != nil && !lacksClientKey {
 		return m, err
 	}
 	if headErr == nil {

@@ -23,3 +23,11 @@ func TestListedMetadataNeedsTheRightToRead(t *testing.T) {
 		}
 	}
 }
+
+func TestListedMetadataOfSSECObjectsIsOnlyTheAlgorithm(t *testing.T) {
+	e := start(t, setup{behindTLS: true})
+	e.wants("put", e.request(owner, http.MethodPut, "/photos/k", []byte("x"), append(clientKey(ofObject, 1), "x-amz-meta-by", "author")...), http.StatusOK)
+	if a := e.request(owner, http.MethodGet, "/photos?list-type=2&metadata=true", nil); !strings.Contains(a.body, "-Algorithm>AES256<") || strings.Contains(a.body, "author") {
+		t.Errorf("%s: %s", a.Status, a.body)
+	}
+}
