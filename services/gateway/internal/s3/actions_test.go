@@ -325,3 +325,14 @@ func TestPoliciesRestrictServiceOperations(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesHideAMissingSource(t *testing.T) {
+	e := start(t, setup{})
+	e.allow(`{"Effect":"Allow","Principal":{"AWS":"` + nobody.ID + `"},"Action":["s3:GetObject","s3:PutObject"],"Resource":"arn:aws:s3:::photos/*"}`)
+	_, rest, _ := strings.Cut(e.request(nobody, "POST", "/photos/k?uploads", nil).body, "<UploadId>")
+	id, _, _ := strings.Cut(rest, "<")
+	for _, target := range []string{"/photos/k", "/photos/k?partNumber=1&uploadId=" + id} {
+		e.request(nobody, "PUT", target, nil, "X-Amz-Copy-Source", "/photos/missing").want(t, target, 403, "AccessDenied")
+		e.request(owner, "PUT", target, nil, "X-Amz-Copy-Source", "/photos/missing").want(t, target, 404, "NoSuchKey")
+	}
+}

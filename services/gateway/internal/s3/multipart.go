@@ -125,7 +125,7 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
 		part, err := a.Store.UploadPartCopy(ctx, in)
 		if err != nil {
-			return nil, ofMarker(err)
+			return nil, c.sourceHidden(ofMarker(err))
 		}
 		c.recordEncryption(part.Sealed, part.KeyName)
 		x := s3xml.NewDocument("CopyPartResult")
