@@ -506,37 +506,19 @@ func TestKeysAndMetadataAreChecked(t *testing.T) {
 			t.Errorf("upload with %s: %v", name, err)
 		}
 	}
-	for name, c := range map[string]Config{
-		"blocks": {BlockBytes: 9 << 20}, "inline": {InlineBytes: 2 << 20}, "page": {PageBlocks: 5000}, "window": {ReadWindow: -1},
-	} {
-		if err := c.Validate(); !fault.Is(err, fault.Invalid) {
-			t.Errorf("%s: %v", name, err)
-		}
+}
+
+func TestDefaultsFitTheLimitsOfStorageNodes(t *testing.T) {
+	c := Config{}.withDefaults()
+	if c.BlockBytes > blockapi.MaxBlockBytes || c.InlineBytes > c.BlockBytes || c.PageBlocks > record.MaxPageBlocks {
+		t.Errorf("blocks of %d bytes, inline objects of %d, pages of %d blocks", c.BlockBytes, c.InlineBytes, c.PageBlocks)
 	}
-	if err := (Config{}).Validate(); err != nil {
-		t.Error(err)
+	if blockstream.StallLimit*c.ClaimAfter > blockapi.MaxUnclaimed {
+		t.Errorf("claims after %s come too late", c.ClaimAfter)
 	}
 }
 
 // manifest describes plaintext content of the given size.
 func (w *world) manifest(id object.ManifestID, size int64) record.Manifest {
 	return record.Manifest{ID: id, Size: size, BlockBytes: w.cfg.BlockBytes, PageBlocks: w.cfg.PageBlocks}
-}
-
-// Validate reports the first setting that cannot work.
-func (c Config) Validate() error {
-	c = c.withDefaults()
-	switch {
-	case c.BlockBytes < 1 || c.BlockBytes > blockapi.MaxBlockBytes:
-		return invalid("blocks of %d bytes; at most %d", c.BlockBytes, blockapi.MaxBlockBytes)
-	case c.InlineBytes < 0 || c.InlineBytes > c.BlockBytes:
-		return invalid("inline objects of %d bytes; at most the block size, %d", c.InlineBytes, c.BlockBytes)
-	case c.PageBlocks < 1 || c.PageBlocks > record.MaxPageBlocks:
-		return invalid("%d blocks in a row; at most %d", c.PageBlocks, record.MaxPageBlocks)
-	case blockstream.StallLimit*c.ClaimAfter > blockapi.MaxUnclaimed:
-		return invalid("claims after %s; at most %s", c.ClaimAfter, blockapi.MaxUnclaimed/blockstream.StallLimit)
-	case c.WriteWindow < 1 || c.ReadWindow < 1:
-		return invalid("windows of %d and %d blocks; at least 1", c.WriteWindow, c.ReadWindow)
-	}
-	return nil
 }

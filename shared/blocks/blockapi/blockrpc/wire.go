@@ -2,6 +2,7 @@ package blockrpc
 
 import (
 	"cmp"
+
 	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/proto"
 
