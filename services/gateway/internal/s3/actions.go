@@ -210,6 +210,12 @@ func (s *policyResource) existingTags() []objects.Tag {
 	return s.tags
 }
 
+// allows reports whether the caller has an optional permission on s. A failed lookup for a policy
+// condition counts as a denial.
+func (s *policyResource) allows(ask access.Ask) bool {
+	return s.c.admission.May(ask) && s.lookupErr.Load() == nil
+}
+
 // withLookupErr returns the given authorization result, unless a lookup for a policy condition
 // failed. After a failed lookup neither "allowed" nor "denied" can be trusted, so withLookupErr
 // returns the lookup's error.

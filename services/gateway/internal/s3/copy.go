@@ -98,7 +98,7 @@ func (c *caller) copyTags(in *objects.CopyInput) error {
 	}
 	read, put := c.asking(c.original(), "GetObjectTagging", access.Read), c.asking(c.resource, putTagging, access.Write)
 	read.MinIOAction, put.MinIOAction = "s3:GetObject", "s3:"+putAction
-	may := c.admission.May(read) && c.admission.May(put)
+	may := c.original().allows(read) && c.resource.allows(put)
 	if !may && len(c.original().existingTags()) > 0 {
 		return c.original().withLookupErr(denied("copying tags needs s3:GetObjectTagging on the source and s3:PutObjectTagging on the target"))
 	}

@@ -167,7 +167,7 @@ func (c *call) bypass() (bool, error) {
 	_, err := c.admission.Bucket(c.ctx, access.Ask{
 		Bucket: c.at.bucket, Key: c.at.key, Need: access.Lift, Action: "s3:" + bypassRetention, Facts: c.resource.fact,
 	})
-	if minio && fault.Is(err, fault.Denied) {
+	if err = c.resource.withLookupErr(err); minio && fault.Is(err, fault.Denied) {
 		return false, nil
 	}
 	return err == nil, err
@@ -175,7 +175,7 @@ func (c *call) bypass() (bool, error) {
 
 // may reports whether the caller may also perform the given read operation on the object.
 func (c *caller) may(op string) bool {
-	return c.admission.May(c.asking(c.resource, op, access.Read))
+	return c.resource.allows(c.asking(c.resource, op, access.Read))
 }
 
 // requestedLock returns the legal hold and the retention that the request sets, or zero values if

@@ -100,7 +100,7 @@ func (c *call) replica() (*objects.Replica, error) {
 	}
 	var err error
 	r.Bypass, err = c.bypass()
-	r.Lift = c.admission.May(c.asking(c.resource, putHold, access.Lift))
+	r.Lift = c.resource.allows(c.asking(c.resource, putHold, access.Lift))
 	return r, err
 }
 
@@ -173,7 +173,8 @@ func (a *API) alterReplica(c *call, r *objects.Replica) (*httpd.Response, error)
 func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error) {
 	marker := c.replicatesMarker()
 	if marker {
-		r.MayPurge = c.admission.May(c.asking(&policyResource{c: c.caller, at: c.at, version: r.ID.String(), hasVersion: true}, "DeleteObject", access.Write))
+		version := &policyResource{c: c.caller, at: c.at, version: r.ID.String(), hasVersion: true}
+		r.MayPurge = version.allows(c.asking(version, "DeleteObject", access.Write))
 	}
 	return a.Store.DeleteReplica(c.ctx, c.location(), *r, marker)
 }

@@ -16,7 +16,7 @@ const hdrSourceTime = "x-minio-source-mtime"
 // owners, and never in presigned URLs.
 func (c *caller) sourceTime() (time.Time, error) {
 	value := c.header(hdrSourceTime)
-	if value == "" || c.identity.Presigned || !c.admission.May(access.Ask{Bucket: c.at.bucket, Key: c.at.key, Need: access.Own, Action: "s3:ReplicateObject", Facts: c.resource.fact}) {
+	if value == "" || c.identity.Presigned || !c.resource.allows(access.Ask{Bucket: c.at.bucket, Key: c.at.key, Need: access.Own, Action: "s3:ReplicateObject", Facts: c.resource.fact}) {
 		return time.Time{}, nil
 	}
 	t, err := time.Parse(time.RFC3339Nano, value)
