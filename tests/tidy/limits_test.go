@@ -119,7 +119,7 @@ func expandConstants(t *testing.T, source, expression string) string {
 		if known, ok := map[string]string{"time.Second": "1", "time.Minute": "60", "max": "max", "fairshare.PerTenant": ""}[name]; ok {
 			return known
 		}
-		const definitions = `(?m)^(?:\t|const |var )%[1]s += (.+?)(?: +//.*)?$|def\(&c\.%[1]s, (.+)\)$|"%[1]s" envDefault:"(\d+)s?"`
+		const definitions = `(?m)^(?:\t|const |var )%[1]s += (.+?)(?: +//.*)?$|= cmp\.Or\(c\.%[1]s, (.+)\)$|"%[1]s" envDefault:"(\d+)s?"`
 		found := regexp.MustCompile(fmt.Sprintf(definitions, strings.TrimPrefix(name, "c."))).FindStringSubmatch(source)
 		if found == nil {
 			t.Fatalf("%s is not defined", name)
