@@ -57,7 +57,10 @@ func (b box) hangar(args ...string) []string {
 	return append([]string{"exec", b.name, "hangar"}, args...)
 }
 
-func (b box) endpoint() string { return "http://" + b.d.address(b.name) + ":3900" }
+func (b box) endpoint() string {
+	address := b.d.run("docker", "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", b.name) // it has one network
+	return "http://" + strings.TrimSpace(address) + ":3900"
+}
 
 // eventually retries a step until it succeeds, because containers notice each other's starts and
 // failures with a delay.
