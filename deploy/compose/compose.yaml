@@ -262,16 +262,18 @@ services:
     image: "${HANGAR_BALANCER_IMAGE:-haproxy:3.2}"
     entrypoint: [bash, /etc/haproxy/haproxy.sh, run]
     depends_on: *secrets
-    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-1987467650}"} # cat haproxy.cfg haproxy.sh | cksum
+    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-2141400761}"} # cat haproxy.cfg haproxy.sh | cksum
     stop_signal: SIGUSR1 # lets running requests finish
     networks: {inside: {}, outside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.2"}}
-    volumes: ["./haproxy.cfg:/etc/haproxy/haproxy.cfg:ro", "./haproxy.sh:/etc/haproxy/haproxy.sh:ro", "${HANGAR_SECRETS:-./secrets}/balancer:/etc/hangar:ro"]
+    # Keep volumes and ports sorted by target. Compose 1 sorts them once there is a second file, and
+    # would take the new order for a change that needs a new container.
+    volumes: ["${HANGAR_SECRETS:-./secrets}/balancer:/etc/hangar:ro", "./haproxy.cfg:/etc/haproxy/haproxy.cfg:ro", "./haproxy.sh:/etc/haproxy/haproxy.sh:ro"]
     healthcheck: {<<: *health, test: [CMD, bash, /etc/haproxy/haproxy.sh, health]}
     ports:
       - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}:3900"
-      - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}:3904"
-      - "${HANGAR_WEB_BIND:-127.0.0.1}:${HANGAR_WEB_PORT:-3902}:3902"
       - "${HANGAR_JOIN_BIND:-127.0.0.1}:${HANGAR_JOIN_PORT:-3901}:3901"
+      - "${HANGAR_WEB_BIND:-127.0.0.1}:${HANGAR_WEB_PORT:-3902}:3902"
+      - "${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}:3904"
 
   # `make restore-control` runs it once, with the others stopped.
   restore:

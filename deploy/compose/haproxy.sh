@@ -54,12 +54,20 @@ $(while IFS=$'\r' read -r line; do [[ -z $line ]] || echo "$line"; done <<<"$cur
 	done
 }
 
-case $1 in
-run)
+# run does not exec HAProxy, which would inherit watch as a child and wait for it when it stops.
+run() {
+	local signal master
 	watch "$(<$certificate)" &
-	exec haproxy -W -db -f /etc/haproxy/haproxy.cfg
-	;;
-health | resume) "$1" ;;
+	haproxy -W -db -f /etc/haproxy/haproxy.cfg &
+	master=$!
+	# shellcheck disable=SC2064 # each trap forwards its own signal
+	for signal in HUP INT TERM USR1 USR2; do trap "kill -$signal $master" $signal; done
+	while kill -0 $master 2>/dev/null; do wait $master || true; done # a signal interrupts wait
+	wait $master
+}
+
+case $1 in
+run | health | resume) "$1" ;;
 hold) api "$(set_weight 0 ' (down|empty)$')" >/dev/null ;;
 switch)
 	enable=$(set_weight 1 ' 0 up$')

@@ -121,6 +121,11 @@ func TestDeploymentReconfiguration(t *testing.T) {
 	}
 	d.underLoad("certificate renewal", d.renewCertificates)
 	check()
+
+	d.compose("stop", "balancer")
+	if code := d.run("docker", "inspect", "-f", "{{.State.ExitCode}}", d.containers("balancer")[0]); strings.TrimSpace(code) != "0" {
+		t.Errorf("the balancer did not stop by itself: exit code %s", code)
+	}
 }
 
 func (d *deployment) renewCertificates() {
