@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -193,7 +194,7 @@ func TestDeploymentUpgradeKeepsVolumes(t *testing.T) {
 	const release = "78a1c6f" // 1.0
 	d.run("bash", "-eo", "pipefail", "-c", `cd "$0"; git archive $2 | tar -xC "$1"
 		mkdir -p "$1/bin/images"; cp .tools/$2/hangar "$1/bin"; cp .tools/$2/* "$1/bin/images"`, root, d.dir, release)
-	d.makeUp("ZONES=4")
+	d.makeUp("ZONES=4", "HANGAR_BALANCER_IMAGE=") // Docker's legacy builder fails if 1.0 gets an image
 	d.connect()
 	check := d.seed()
 
@@ -216,7 +217,13 @@ func TestDeploymentFeatures(t *testing.T) {
 	d := newDeployment(t, "HANGAR_WEB_PORT="+web)
 	d.checkOut()
 	hostAddress := func(network string) string {
-		return strings.TrimSpace(d.run("docker", "network", "inspect", "-f", "{{(index .IPAM.Config 0).Gateway}}", network))
+		// After its first start, Docker reports no gateway for the default bridge. That is the first address.
+		config := d.run("docker", "network", "inspect", "-f", "{{with index .IPAM.Config 0}}{{or .Gateway .Subnet}}{{end}}", network)
+		config = strings.TrimSpace(config)
+		if subnet, err := netip.ParsePrefix(config); err == nil {
+			return subnet.Addr().Next().String()
+		}
+		return config
 	}
 	receiver := features.Listen(t, hostAddress("bridge")+":0")
 	settings := "HANGAR_SEAL_KEY_FILE=secrets/shared/root.key\n"
