@@ -39,6 +39,10 @@ const mostGrants = 2
 // buckets. Grants are taken by one goroutine, before the operations that rest on
 // them; Current is safe for concurrent use.
 type Admission struct {
+	// FactErr, if not nil, holds the error of a failed lookup for a policy condition. After such a
+	// failure, changed permissions cannot be evaluated, and Current returns Unavailable.
+	FactErr *atomic.Pointer[error]
+
 	from Source
 	now  func() time.Time
 	view Directory // by which it was given
@@ -143,7 +147,7 @@ func (a *Admission) Object(ctx context.Context, acts ...Act) error {
 // holds as long as the rights on these do, whatever becomes of the others. a must not be
 // given more rights meanwhile; parts of it may be, beside each other.
 func (a *Admission) Part() *Admission {
-	p := &Admission{from: a.from, now: a.now, view: a.view, who: a.who, key: a.key, seen: a.seen, generation: a.generation, grants: slices.Clone(a.grants[:1])}
+	p := &Admission{FactErr: a.FactErr, from: a.from, now: a.now, view: a.view, who: a.who, key: a.key, seen: a.seen, generation: a.generation, grants: slices.Clone(a.grants[:1])}
 	p.held.Store(a.held.Load())
 	p.until.Store(a.until.Load())
 	return p
@@ -251,6 +255,9 @@ func (a *Admission) checkOne(v Directory, k *catalog.Key, limit *policy.Document
 		return nil
 	}
 	b, err := Bucket(v, k, limit, &g.ask)
+	if a.FactErr != nil && a.FactErr.Load() != nil {
+		return fault.Wrap(fault.Unavailable, *a.FactErr.Load(), "permissions have changed, and a policy condition cannot be evaluated")
+	}
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // One request can need several policy actions: an upload can also tag the object and make it
@@ -201,13 +203,22 @@ func (s *policyResource) existingTags() []objects.Tag {
 			return
 		}
 		s.tagsRead.Store(true)
-		info, err := s.c.api.Store.Head(s.c.ctx, objects.Location{Bucket: b.ID, Key: s.at.key, VersionID: s.version})
+		info, err := s.c.api.Store.Head(s.c.lookupContext(), objects.Location{Bucket: b.ID, Key: s.at.key, VersionID: s.version})
 		if err != nil && !fault.Is(err, fault.NotFound) {
-			s.lookupErr.Store(&err)
+			s.lookupFailed(err)
 		}
 		s.tags = info.Tags
 	})
 	return s.tags
+}
+
+// lookupContext returns the context for reading the value of a policy condition. It has no admission,
+// because checking the admission may need that same value, which would deadlock.
+func (c *caller) lookupContext() context.Context { return metaapi.WithAdmission(c.ctx, nil) }
+
+func (s *policyResource) lookupFailed(err error) {
+	s.lookupErr.Store(&err)
+	s.c.factErr.Store(&err)
 }
 
 // allows reports whether the caller has an optional permission on s. A failed lookup for a policy

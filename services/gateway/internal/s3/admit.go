@@ -87,6 +87,7 @@ func (a *API) newCaller(r *request, identity *sigv4.Identity) (*caller, error) {
 		return nil, err
 	}
 	c := &caller{request: r, api: a, identity: identity, facts: a.Facts(r.req, r.headers, identity, who.KeyID)}
+	c.admission.FactErr = &c.factErr
 	if c.key, err = c.admission.Admit(r.ctx, a.Source(), a.Now, r.view, who); err != nil {
 		return nil, err
 	}

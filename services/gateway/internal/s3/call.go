@@ -26,7 +26,8 @@ type caller struct {
 	// authorization to the metadata nodes.
 	admission access.Admission
 	// facts are the values of the condition keys that all APIs share.
-	facts *webapi.Facts
+	facts   *webapi.Facts
+	factErr atomic.Pointer[error] // the lookupErr of any policyResource
 	// resource is the object in the request line.
 	resource *policyResource
 

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,9 +53,10 @@ var (
 
 // directory is control state that a test can change.
 type directory struct {
-	mu      sync.Mutex
-	keys    map[string]*catalog.Key
-	buckets map[string]*catalog.Bucket
+	mu       sync.Mutex
+	keys     map[string]*catalog.Key
+	buckets  map[string]*catalog.Bucket
+	revision atomic.Uint64 // a test raises it to have running requests authorized again
 }
 
 func newDirectory() *directory {
@@ -69,7 +71,10 @@ func newDirectory() *directory {
 	}
 }
 
-func (d *directory) AsOf() (revision, changed catalog.Revision) { return 0, 0 }
+func (d *directory) AsOf() (revision, changed catalog.Revision) {
+	revision = d.revision.Load()
+	return revision, revision
+}
 
 func (d *directory) Key(id string) *catalog.Key {
 	d.mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 )
 
@@ -52,4 +53,26 @@ func TestFailedTagLookupGrantsNothing(t *testing.T) {
 		e.wants("retain", e.request(owner, http.MethodPut, "/photos/k?retention", retained("GOVERNANCE", time.Now().Add(time.Hour))), http.StatusOK)
 		e.wants("bypass", e.request(owner, http.MethodDelete, "/photos/k?versionId=null", nil, "X-Amz-Bypass-Governance-Retention", "true"), http.StatusServiceUnavailable)
 	})
+}
+
+// keptAdmissions passes on the admission of each upload.
+type keptAdmissions struct {
+	failingLookups
+	kept chan metaapi.Admission
+}
+
+func (s keptAdmissions) Put(ctx context.Context, in objects.PutInput) (objects.Info, error) {
+	s.kept <- metaapi.AdmissionOf(ctx)
+	return s.Store.Put(ctx, in)
+}
+
+func TestFailedTagLookupEndsAnEarlierAdmission(t *testing.T) {
+	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
+	kept := make(chan metaapi.Admission, 1)
+	e := start(t, setup{store: keptAdmissions{failingLookups{store}, kept}})
+	e.wants("put", e.request(owner, http.MethodPut, "/photos/k", []byte("x")), http.StatusOK)
+	e.allow(`{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::photos/*","Condition":{"StringEquals":{"s3:ExistingObjectTag/secret":"yes"}}}`)
+	if _, err := (<-kept).Current(t.Context(), e.dir.revision.Add(1)); !fault.Is(err, fault.Unavailable) {
+		t.Errorf("got %v, want Unavailable", err)
+	}
 }

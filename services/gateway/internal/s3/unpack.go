@@ -240,6 +240,7 @@ func (u *extraction) put(key string, f *archive.File, from io.Reader) error {
 		return err
 	}
 	right := u.admission.Part()
+	right.FactErr = &one.factErr
 	acts := append([]access.Act{one.resource.act(putAction, access.Write)}, one.impliedActs()...)
 	if err := one.resource.withLookupErr(right.Object(u.ctx, acts...)); err != nil {
 		return err

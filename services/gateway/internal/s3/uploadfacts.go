@@ -83,12 +83,12 @@ func (c *caller) loadUpload() *objects.Begun {
 		if b == nil || err != nil {
 			return
 		}
-		u, err := c.api.Store.Begun(c.ctx, objects.Location{Bucket: b.ID, Key: c.at.key}, id)
+		u, err := c.api.Store.Begun(c.lookupContext(), objects.Location{Bucket: b.ID, Key: c.at.key}, id)
 		switch {
 		case err == nil:
 			c.uploadState = &u
 		case !fault.Is(err, fault.NotFound):
-			c.resource.lookupErr.Store(&err)
+			c.resource.lookupFailed(err)
 		}
 	})
 	return c.uploadState
