@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -138,7 +137,10 @@ var (
 )
 
 func lookup(s selector) *route {
-	r := cmp.Or(routes[s], settings[s])
+	r := routes[s]
+	if r == nil {
+		r = settings[s]
+	}
 	if conf, ok := configurations[s.sub]; r == nil && ok && s.scope == onBucket {
 		switch {
 		case s.method == get:

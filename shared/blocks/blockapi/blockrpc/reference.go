@@ -147,12 +147,15 @@ func (r *references) take(a rpc.Answer) {
 
 // reached reports whether every block is referenced at enough members of each set.
 func (r *references) reached() bool {
+	if !r.all.reached() {
+		return false
+	}
 	for _, lackers := range r.lacking {
 		if r.tooFew(lackers) {
 			return false
 		}
 	}
-	return r.all.reached()
+	return true
 }
 
 // tooFew reports whether the nodes that answered are no quorum without lackers.
