@@ -513,6 +513,9 @@ func TestDefaultsFitTheLimitsOfStorageNodes(t *testing.T) {
 	if c.BlockBytes > blockapi.MaxBlockBytes || c.InlineBytes > c.BlockBytes || c.PageBlocks > record.MaxPageBlocks {
 		t.Errorf("blocks of %d bytes, inline objects of %d, pages of %d blocks", c.BlockBytes, c.InlineBytes, c.PageBlocks)
 	}
+	if min(c.BlockBytes, int64(c.PageBlocks), int64(c.WriteWindow), int64(c.ReadWindow)) < 1 || c.InlineBytes < 0 {
+		t.Errorf("a size or window is too small: %+v", c)
+	}
 	if blockstream.StallLimit*c.ClaimAfter > blockapi.MaxUnclaimed {
 		t.Errorf("claims after %s come too late", c.ClaimAfter)
 	}
