@@ -252,10 +252,7 @@ func (s *Store) ensureStream(ctx context.Context) error {
 		_, err := openStream(ctx, s.js, StoreOptions{Replicas: s.replicas()})
 		return err
 	})
-	if err != nil {
-		return unavailable(err)
-	}
-	return nil
+	return unavailable(err)
 }
 
 // Born reports whether the control stream exists and has a cluster record.
