@@ -62,7 +62,7 @@ var differences = []difference{
 	{"Objects", "Every new object has a checksum, CRC64NVME unless the client chooses another, as on AWS. `mc stat` shows it.", nil},
 	{"Objects", "The header `x-minio-force-delete` is ignored: a bucket must be empty to be deleted, and `mc rm --purge` deletes like `mc rm`. `mc rb --force` works.",
 		statusOf(root, call("PUT", "/forced", "", ""), call("PUT", "/forced/x", "", "x"), call("DELETE", "/forced", "", "", "X-Minio-Force-Delete", "true"))},
-	{"Objects", "In listings with `metadata=true` and in events, metadata is only what the client sent: there are no entries for tags, Object Lock or encryption. Such listings read each object, so they are slower than plain ones.", nil},
+	{"Objects", "In listings with `metadata=true` and in events, metadata is only what the client sent: there are no entries for tags, Object Lock or encryption. Such listings read each object, so they are slower than plain ones, and fail if the key of an object that is encrypted at rest is missing.", nil},
 	{"Objects", "MinIO's extensions of versioning (`--excluded-prefixes`, `--exclude-folders`) and of lifecycle rules (`--expire-all-object-versions`) are refused.",
 		statusOf(root, call("PUT", probeBucket, "versioning=", strings.Replace(enableVersioning, "</Status>", "</Status><ExcludeFolders>true</ExcludeFolders>", 1)))},
 	{"Objects", "In an unsigned link, `response-*` parameters can only force a download. The others are ignored, so that a link cannot turn an upload into a web page.", nil},

@@ -115,8 +115,8 @@ func (s *Service) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, er
 	})
 }
 
-// get reads an object's row, lets choose judge it and choose the bytes wanted,
-// and opens those unless in.HeadOnly is set.
+// get reads an object's row, and calls choose to check the preconditions and select a byte range.
+// Unless in.HeadOnly is set, get returns a reader for that range.
 func (s *Service) get(ctx context.Context, in GetInput, choose func(*Info, record.ObjectBody) error) (Info, io.ReadCloser, error) {
 	at, decode := in.Location, (*record.Object).Body
 	if in.HeadOnly && !in.AllParts && in.PartNumber == 0 {

@@ -49,9 +49,8 @@ func (c *caller) document(v any) error {
 	return parseXML(c.raw, v)
 }
 
-// readDocument reads a body to its end, so that its signature and checksums have
-// been verified before anything is believed. What it returns is UTF-8, unless the
-// document says otherwise.
+// readDocument reads a whole request body, which verifies its signature and checksums. The result
+// is UTF-8, unless the document declares another encoding.
 func readDocument(src content.Source) ([]byte, error) {
 	body, err := content.New(src)
 	if err != nil {

@@ -35,7 +35,7 @@ type Writer struct {
 	root string // the element that Finish closes
 }
 
-// New returns a Writer for a short document whose root element the caller writes.
+// New returns a Writer for a short document. The caller must open and close the root element.
 func New() *Writer { return &Writer{b: append(make([]byte, 0, 512), Declaration...)} }
 
 var pool = sync.Pool{New: func() any { return new(Writer) }}
