@@ -4,9 +4,8 @@ package failednodes
 
 import (
 	"errors"
+	"fmt"
 	"slices"
-
-	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // maxNamed bounds the result of Of, because a whole zone may be unreachable.
@@ -14,17 +13,22 @@ const maxNamed = 16
 
 type nodesError struct {
 	error
-	nodes []object.NodeID
+	nodes []fmt.Stringer
 }
 
 func (e *nodesError) Unwrap() error { return e.error }
 
 // Wrap records that the nodes failed or did not answer. A nil error stays nil.
-func Wrap(err error, nodes ...object.NodeID) error {
+func Wrap[ID fmt.Stringer](err error, nodes ...ID) error {
 	if err == nil || len(nodes) == 0 {
 		return err
 	}
-	return &nodesError{err, slices.Clone(nodes)}
+
+	wrapped := &nodesError{error: err, nodes: make([]fmt.Stringer, len(nodes))}
+	for i, node := range nodes {
+		wrapped.nodes[i] = node
+	}
+	return wrapped
 }
 
 // Of returns the sorted node ids of the outermost Wrap in the chain of err.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"hangar.example/hangar.git/internal/pointintime"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/forward"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
-	"hangar.example/hangar.git/services/standalone/internal/tools/apply"
-	"hangar.example/hangar.git/services/standalone/internal/tools/terminal"
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/apply"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 

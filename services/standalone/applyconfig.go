@@ -3,7 +3,7 @@ package standalone
 import (
 	"fmt"
 
-	"hangar.example/hangar.git/services/standalone/internal/tools/applyfile"
+	"hangar.example/hangar.git/services/internal/apply/applyfile"
 )
 
 // ApplyConfig names the file of buckets and keys that a server applies at each start.

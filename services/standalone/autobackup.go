@@ -2,8 +2,8 @@ package standalone
 
 import (
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
-	"hangar.example/hangar.git/services/standalone/internal/tools/autobackup"
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/backup/autobackup"
 )
 
 // ownAPI returns a client of this process's Admin API.

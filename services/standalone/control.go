@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
-	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"

@@ -10,11 +10,11 @@ import (
 
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/meta"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
-	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"

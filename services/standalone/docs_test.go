@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
-	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/meta"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"

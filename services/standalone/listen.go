@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 )
 
 // Listen holds the listen addresses of a server, which default to loopback. The separate services

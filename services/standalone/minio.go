@@ -16,7 +16,7 @@ import (
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
 	"hangar.example/hangar.git/services/standalone/internal/minio"
-	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/wire/patience"

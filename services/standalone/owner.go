@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
-	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
+	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/domain/setting"
 )
 

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
-	"hangar.example/hangar.git/services/standalone/internal/tools/migrate"
-	"hangar.example/hangar.git/services/standalone/internal/tools/takeover"
+	"hangar.example/hangar.git/services/internal/datadir"
+	"hangar.example/hangar.git/services/internal/importer/migrate"
+	"hangar.example/hangar.git/services/standalone/internal/takeover"
 )
 
 // setup populates a started server through the server's APIs, and returns notices for the operator.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 )
 
 func TestEndpoint(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"hangar.example/hangar.git/internal/pointintime"
+	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -51,8 +51,11 @@ func (s *store) pointInTime(m moment, args ...string) (unknown []string) {
 	if e := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{"), 0):])).Decode(&result); e != nil {
 		failf("command: %v: %w\n%s", args, e, out)
 	}
-	unknown = result.Outcomes.Of(pointintime.Unknown).Names()
-	if result.Outcomes.Of(pointintime.Failed).Count > 0 || (err == nil) != (len(unknown) == 0 && result.IncompleteBefore.IsZero()) {
+
+	noHistory := ledger.Outcome{Status: ledger.Failed, Reason: "skipped, because the history is incomplete for that time"}
+	failed := ledger.Outcome{Status: ledger.Failed, Reason: "failed"}
+	unknown = result.Outcomes.Of(noHistory).Names()
+	if result.Outcomes.Of(failed).Count > 0 || (err == nil) != (len(unknown) == 0 && result.IncompleteBefore.IsZero()) {
 		failf("command: %v ends with %v\n%s", args, err, out)
 	}
 	for _, key := range unknown {

@@ -153,6 +153,12 @@ var layers = map[string][]string{
 // them between processes is in their subfolders.
 var contracts = []string{"shared/rows/metaapi", "shared/blocks/blockapi"}
 
+// operatorTools are the command line and the jobs that it runs through the public APIs.
+var operatorTools = []string{
+	"services/internal/cli", "services/internal/adminclient", "services/internal/apply",
+	"services/internal/backup", "services/internal/importer",
+}
+
 func TestLayers(t *testing.T) {
 	for _, p := range load(t) {
 		for imp, file := range p.imports {
@@ -170,8 +176,8 @@ func TestLayers(t *testing.T) {
 // forbidden says why the package in dir may not import own, or "".
 func forbidden(dir, own string) string {
 	switch {
-	case strings.HasPrefix(dir, "internal/") && strings.HasPrefix(own, "services/"):
-		return "shared code knows no service"
+	case strings.HasPrefix(dir, "internal/") && !strings.HasPrefix(own, "internal/"):
+		return "the root internal/ is the lowest layer: code that needs shared/ belongs in services/internal"
 	case strings.HasPrefix(own, "internal/") && !strings.HasPrefix(dir, "client/"):
 		return ""
 	case strings.HasPrefix(dir, "shared/"):
@@ -204,6 +210,10 @@ func forbidden(dir, own string) string {
 		}
 	case strings.HasSuffix(own, "/membership/machines") && !strings.Contains(dir, "/membership"):
 		return "package membership is the interface to the machines of a cluster"
+	case within(own, operatorTools) && !within(dir, operatorTools) && !strings.HasPrefix(dir, "services/standalone"):
+		return "the operator's tools are clients of the services, and only the hangar binary links them"
+	case strings.HasPrefix(dir, "services/internal/cli/") && own == "services/admin":
+		return "" // for the names of the Admin API's operations
 	case strings.HasPrefix(dir, "services/standalone"), strings.HasPrefix(own, "services/internal/"):
 		return ""
 	case strings.HasPrefix(dir, "services/"):
@@ -237,9 +247,9 @@ var homes = map[string][]string{
 	"github.com/gomodule/redigo":     {"services/admin/internal/notify/target"},
 	"github.com/letsencrypt/pebble":  {"shared/cluster/acmecert/acmetest"},
 	"github.com/miekg/dns":           {"shared/cluster/acmecert/acmetest"},
-	"github.com/tinylib/msgp":        {"services/standalone/internal/tools/miniodisks"},
+	"github.com/tinylib/msgp":        {"services/internal/importer/miniodisks"},
 	"github.com/caarlos0/env":        {"shared/runtime/config"},
-	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/standalone/internal/tools/migrate", "tests"},
+	"github.com/aws/aws-sdk-go-v2":   {"client/k2v", "shared/wire/remote", "services/admin/internal/console", "services/internal/importer/migrate", "tests"},
 }
 
 func TestDependenciesStayAtHome(t *testing.T) {
@@ -292,6 +302,9 @@ func TestTheRulesBite(t *testing.T) {
 		{"services/gateway/internal/s3", "services/meta"},
 		{"services/meta", "services/metadata"},
 		{"client/k2v", "shared/domain/fault"},
+		{"internal/ledger", "shared/domain/fault"},
+		{"services/gateway", "services/internal/backup"},
+		{"services/internal/backup", "services/standalone"},
 		{"services/standalone", "services/standalone/internal/membership/machines"},
 	} {
 		if forbidden(c[0], c[1]) == "" {

@@ -3,8 +3,8 @@ package httpapi
 import (
 	"fmt"
 
-	"hangar.example/hangar.git/internal/pointintime"
 	"hangar.example/hangar.git/services/admin/internal/wire"
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/object"
 )

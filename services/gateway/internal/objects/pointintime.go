@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/internal/pointintime"
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"

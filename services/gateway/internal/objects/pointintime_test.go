@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/ledger"
-	"hangar.example/hangar.git/internal/pointintime"
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )

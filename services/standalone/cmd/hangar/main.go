@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"hangar.example/hangar.git/services/standalone"
-	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
+	"hangar.example/hangar.git/services/standalone/internal/cli"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra/doc"
 
 	"hangar.example/hangar.git/services/standalone"
-	"hangar.example/hangar.git/services/standalone/internal/tools/cli"
+	"hangar.example/hangar.git/services/standalone/internal/cli"
 )
 
 func main() {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
+	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )

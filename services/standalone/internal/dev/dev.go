@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/shell"
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
-	"hangar.example/hangar.git/services/standalone/internal/tools/adminclient"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/process"

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/shared/wire/patience"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/atomicfile"

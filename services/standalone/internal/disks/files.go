@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	shared "hangar.example/hangar.git/shared/disk/datadir"

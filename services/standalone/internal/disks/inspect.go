@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"hangar.example/hangar.git/internal/shell"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/disk/osfile"

@@ -23,7 +23,7 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/controlgroup"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/recovery"

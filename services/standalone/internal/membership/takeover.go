@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/membership/controlgroup"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/cluster/control"

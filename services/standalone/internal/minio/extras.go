@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hangar.example/hangar.git/services/standalone/internal/tools/miniodisks"
+	"hangar.example/hangar.git/services/internal/importer/miniodisks"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/config/charset"
 )

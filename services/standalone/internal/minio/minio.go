@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"hangar.example/hangar.git/services/standalone/internal/tools/diskstore"
+	"hangar.example/hangar.git/services/internal/importer/diskstore"
 )
 
 // ErrHelp is returned for a command line that asks for help.

@@ -27,8 +27,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/disk/osfile"

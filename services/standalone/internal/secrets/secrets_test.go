@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
-	"hangar.example/hangar.git/services/standalone/internal/datadir"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/wire/freeport"

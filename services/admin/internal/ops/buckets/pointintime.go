@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"hangar.example/hangar.git/internal/pointintime"
+	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"

@@ -1,0 +1,140 @@
+// Package backupcmd implements hangar backup, restore and autobackup, the command line of package backup.
+package backupcmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/internal/ledger"
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/backup"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/domain/feature"
+)
+
+// Commands returns hangar backup and hangar restore.
+func Commands(c *command.CLI) []*cobra.Command {
+	return []*cobra.Command{backupCommand(c), restoreCommand(c), autobackupCommand(c)}
+}
+
+// releaseLevels holds the feature level of each release that --for-release accepts.
+var releaseLevels = map[string]feature.Level{"0.3": feature.Replicas, "1.0": feature.MinIO}
+
+// backupFlags holds the flags of hangar backup.
+type backupFlags struct {
+	backup.Options
+	keep, release                 string
+	verify, verifyOnly, pruneOnly bool
+	forget                        []int
+}
+
+func backupCommand(c *command.CLI) *cobra.Command {
+	var o backupFlags
+	cmd := &cobra.Command{
+		Use: "backup DEST", GroupID: "care", Short: "Back up the whole store to another disk or S3 server", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
+		Long: `Back up the whole store, while it is online, to DEST: a directory, or
+s3://BUCKET/FOLDER on another S3 server (with AWS_ACCESS_KEY_ID,
+AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL). The first run needs --new and copies
+everything; later runs are incremental. An interrupted backup resumes where it
+stopped.
+
+Old backups are pruned: all backups of the last two days are kept, then one per day
+for a month, then one per week up to the age given by --keep. If DEST is full, pruning
+comes first. The backups of another store are left alone.
+
+A backup holds all versions and delete markers, with their ids, retention and legal
+holds.
+
+DEST holds the secrets of all access keys. To encrypt it, create a key with hangar
+seal key new FILE, and pass --key-file FILE from the first backup on. To restore a
+backup, use hangar restore; see docs/operations/backup.md.`,
+		Example: "  hangar backup /mnt/usb/hangar --new\n  hangar backup /mnt/usb/hangar\n  hangar backup /mnt/usb/hangar --verify",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.Keep, err = terminal.ParseDuration(o.keep); err != nil {
+				return command.UsageError(err)
+			}
+			if o.Level = releaseLevels[o.release]; o.Level == 0 && o.release != "" {
+				return command.UsageError(errors.New("--for-release must be 0.3 or 1.0"))
+			}
+			maintenance := o.verifyOnly || o.pruneOnly || len(o.forget) > 0
+			j, err := newJob(c, cmd, args[0])
+			if err != nil {
+				if !maintenance {
+					recordSetupFailure(c, cmd, args[0], err)
+				}
+				return err
+			}
+			if maintenance {
+				return j.maintain(o)
+			}
+			return j.backUp(o)
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&o.New, "new", false, "initialize a destination that holds no backups of this store yet")
+	f.StringVar(&o.keep, "keep", "1y", "how long backups are kept, such as 30d or 2y")
+	f.BoolVar(&o.verify, "verify", false, "first verify the existing backups, and copy damaged data again")
+	f.BoolVar(&o.verifyOnly, "verify-only", false, "only verify the existing backups; needs no server")
+	f.BoolVar(&o.pruneOnly, "prune-only", false, "only prune old backups; needs no server and no free space")
+	f.IntSliceVar(&o.forget, "forget", nil, "only delete the backups with these numbers, permanently")
+	f.BoolVar(&o.CurrentOnly, "current-only", false, "leave out noncurrent versions and delete markers")
+	f.StringVar(&o.release, "for-release", "", "for a rollback: leave out data that release 0.3 or 1.0 would refuse")
+	f.String(backupKeyFlag, "", "encrypt the backups with the key in this file")
+	cmd.MarkFlagsMutuallyExclusive("verify", "verify-only", "prune-only", "forget")
+	return cmd
+}
+
+// recordSetupFailure reports a backup that could not start, for example without its key file.
+func recordSetupFailure(c *command.CLI, cmd *cobra.Command, destination string, failure error) {
+	report := adminv2.BackupReport{Result: adminv2.BackupFailed, Destination: destination, Error: failure.Error()}
+	if _, err := c.Call(cmd, adminclient.RecordBackup(report).Request); err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: hangar health will not show this failure:", terminal.Clean(err.Error()))
+	}
+}
+
+func (j *job) backUp(o backupFlags) error {
+	store, err := j.store()
+	if err != nil {
+		return err
+	}
+	if o.Progress = j.showProgress; o.verify {
+		o.Verify = backup.Everything
+	}
+	t, err := backup.Take(j.cmd.Context(), store, j.repository, o.Options)
+	return j.finish(t, t.Ledger, err, func(p *terminal.Page) {
+		p.Line("Backup ", t.Backup.Number, " is in ", j.repository.String(), ": ", objectsAndVersions(t.Progress), ", ", terminal.Bytes(t.Backup.Bytes), "; ", terminal.Bytes(t.Copied), " copied")
+		if t.FilesVerified > 0 {
+			p.Line(terminal.Plural(t.FilesVerified, "file"), " verified")
+		}
+		if t.Dropped > 0 {
+			p.Line(terminal.Plural(t.Dropped, "old backup"), " dropped")
+		}
+		if o.CurrentOnly && o.Level == 0 && t.Backup.Level > feature.Replicas {
+			p.Line(terminal.Warn("Warning"), ": a release below feature level ", int(t.Backup.Level), " refuses this backup. For a rollback, add --for-release")
+		}
+	})
+}
+
+// maintain verifies or prunes a repository without a backup.
+func (j *job) maintain(o backupFlags) (err error) {
+	var result struct{ Ledger ledger.Report }
+	switch ctx := j.cmd.Context(); {
+	case o.verifyOnly:
+		result.Ledger, err = backup.Verify(ctx, j.repository, backup.Everything, j.showProgress)
+	case o.pruneOnly:
+		result.Ledger, err = backup.Prune(ctx, j.repository, o.Keep, nil, j.showProgress)
+	default:
+		result.Ledger, err = backup.Prune(ctx, j.repository, 0, o.forget, j.showProgress)
+	}
+	return j.finish(result, result.Ledger, err, func(p *terminal.Page) {
+		if len(result.Ledger) == 0 {
+			p.Line("Nothing to do in ", j.repository.String())
+		}
+		p.Done(result.Ledger)
+	})
+}

@@ -1,0 +1,122 @@
+package bucketcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+func objectLost(c *command.CLI) *cobra.Command {
+	var remove bool
+	cmd := &cobra.Command{
+		Use: "lost", Short: "List objects that no replica can read", Args: cobra.NoArgs,
+		Long: `List the object versions that have lost data to corruption or a dead disk. Corruption
+is known once a read or a scrub has found it: see hangar repair scrub.
+
+A version leaves the list when it is restored from a backup, uploaded again or deleted.`,
+		Example: "  hangar object lost\n  hangar object lost --json\n  hangar object lost --delete",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			all, err := fetchLost(c, cmd)
+			if err == nil {
+				err = c.Print(cmd, all, func(p *terminal.Page) { printLost(p, all, remove) })
+			}
+			switch {
+			case err != nil:
+				return err
+			case len(all.Errors) > 0:
+				return command.PartialError(errors.New("the list may be incomplete: " + strings.Join(all.Errors, "; ")))
+			case remove && len(all.Objects) > 0:
+				return deleteLost(c, cmd, all.Objects)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&remove, "delete", false, "delete the listed versions permanently")
+	return c.Dangerous(cmd)
+}
+
+// fetchLost returns each lost version once, sorted by bucket and key.
+func fetchLost(c *command.CLI, cmd *cobra.Command) (all adminv2.LostObjects, err error) {
+	progress := terminal.NewProgress(cmd.ErrOrStderr())
+	defer func() { err = errors.Join(err, progress.Clear()) }()
+	identity := func(o adminv2.LostObject) string {
+		return strings.Join([]string{o.Bucket, o.Key, o.VersionID, o.UploadID}, "\x00")
+	}
+	all.Objects = []adminv2.LostObject{}
+	seen := map[string]bool{}
+	for more := true; more; more = all.Next != "" {
+		page, err := command.Fetch(c, cmd, adminclient.ListLostObjects.With("after", all.Next))
+		if err == nil && progress.Live() {
+			err = progress.Show(fmt.Sprintf("Searching: %d found\n", len(seen)))
+		}
+		if err != nil {
+			return all, err
+		}
+		for _, o := range page.Objects {
+			if id := identity(o); !seen[id] {
+				all.Objects, seen[id] = append(all.Objects, o), true
+			}
+		}
+		all.Errors, all.Next = append(all.Errors, page.Errors...), page.Next
+	}
+	slices.SortFunc(all.Objects, func(a, b adminv2.LostObject) int { return cmp.Compare(identity(a), identity(b)) })
+	return all, nil
+}
+
+func printLost(p *terminal.Page, all adminv2.LostObjects, deleting bool) {
+	t := terminal.NewTable("BUCKET", "VERSION", "STATE", ">SIZE", "KEY")
+	for _, o := range all.Objects {
+		state := "noncurrent"
+		if o.IsLatest {
+			state = "current"
+		} else if o.UploadID != "" {
+			state = "unfinished upload"
+		}
+		t.Row(o.Bucket, cmp.Or(o.VersionID, o.UploadID), state, terminal.Bytes(o.Size), o.Key)
+	}
+	p.List(t, "No object is known to be lost.")
+	if len(all.Objects) > 0 && !deleting {
+		p.Line()
+		p.Line("Reconnect the disk, restore a backup, or upload them again. To give them up: hangar object lost --delete")
+	}
+}
+
+// deleteLost purges one lost block of each version, and continues after a refusal. The node checks
+// again that no replica can read the block.
+func deleteLost(c *command.CLI, cmd *cobra.Command, lost []adminv2.LostObject) error {
+	question := fmt.Sprintf("Permanently delete %s? A disk that returns cannot bring them back then.", terminal.Plural(int64(len(lost)), "version"))
+	if err := c.Confirm(cmd, question); err != nil {
+		return err
+	}
+	progress := terminal.NewProgress(cmd.ErrOrStderr())
+	var refusal string
+	for i, o := range lost {
+		result, err := command.Fetch(c, cmd, adminclient.PurgeBlocks([]string{o.BlockHash}).With("node", o.Node))
+		if err == nil && progress.Live() {
+			err = progress.Show(fmt.Sprintf("Deleting: %d of %d\n", i+1, len(lost)))
+		}
+		if err != nil {
+			return err
+		}
+		for _, reason := range result.Error {
+			refusal = reason
+		}
+	}
+	if err := progress.Clear(); err != nil {
+		return err
+	}
+	if refusal != "" {
+		return command.PartialError(fmt.Errorf("some versions were not deleted (%s): hangar object lost lists them. To give up locked versions: hangar worker set accept-loss current", refusal))
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "The lost versions are deleted.")
+	return nil
+}

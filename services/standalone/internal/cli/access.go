@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+func accessCommand(c *command.CLI) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "access", GroupID: "use", Short: "Show who can access a bucket, and why a request is denied",
+		Long: `Analyze access with the code that authorizes real requests. The results cover bucket
+permissions, all kinds of policies, ACLs, websites and public access blocks.`,
+		Example: "  hangar access list photos\n  hangar access check phone write photos/2026/a.jpg",
+	}
+	cmd.AddCommand(accessCheck(c), accessDenials(c), &cobra.Command{
+		Use: "list BUCKET", Short: "List everyone who can read, write or administer a bucket", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: c.CompleteArgs(false, command.BucketNames),
+		Example:           "  hangar access list photos\n  hangar access list photos --json",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return command.Run(c, cmd, adminclient.ListBucketAccess.With("bucket", args[0]), func(p *terminal.Page, b adminv2.BucketAccess) {
+				p.List(command.AccessTable(b.Principals), "The bucket is private, and no key has access.")
+				p.Line()
+				p.Line("HANGAR_ADMIN_TOKEN has full access. For other administrators, see hangar admin-token list.")
+			})
+		},
+	})
+	return cmd
+}
+
+func accessCheck(c *command.CLI) *cobra.Command {
+	var conditions []string
+	cmd := &cobra.Command{
+		Use: "check KEY ACTION BUCKET[/OBJECT]", Short: "Simulate a request, and name the rule that decides it", Args: cobra.ExactArgs(3),
+		Long: `Simulate a request, and name the grants or statements that decide it. KEY may be
+anonymous. ACTION is a policy action such as s3:GetObject, or read, list, write,
+delete or administer. For a listing, OBJECT is the prefix. The exit code is 0 only
+if the request is allowed.`,
+		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames, command.Words("read", "list", "write", "delete", "administer"), command.BucketNames),
+		Example:           "  hangar access check phone s3:PutObject photos/a.jpg\n  hangar access check anonymous read photos/a.jpg --condition aws:SourceIp=192.0.2.7",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			in := adminv2.AccessCheck{Action: args[1], Conditions: map[string][]string{}}
+			in.Bucket, in.Object, _ = strings.Cut(strings.TrimPrefix(args[2], "s3://"), "/")
+			for _, text := range conditions {
+				name, value, ok := strings.Cut(text, "=")
+				if !ok {
+					return command.UsageError(fmt.Errorf("--condition %q: want NAME=VALUE", text))
+				}
+				in.Conditions[name] = append(in.Conditions[name], value)
+			}
+			if args[0] != adminv2.PrincipalAnonymous {
+				if in.AccessKeyID, err = c.FindKey(cmd, args[0]); err != nil {
+					return err
+				}
+			}
+			d, err := command.Fetch(c, cmd, adminclient.CheckAccess(in))
+			if err != nil {
+				return err
+			}
+			if err := c.Print(cmd, d, func(p *terminal.Page) { printDecision(p, d) }); err != nil || d.Allowed {
+				return err
+			}
+			return errors.New("access denied")
+		},
+	}
+	cmd.Flags().StringArrayVar(&conditions, "condition", nil, "the value of a condition key, such as aws:SecureTransport=true (repeatable)")
+	return cmd
+}
+
+func printDecision(p *terminal.Page, d adminv2.AccessDecision) {
+	if d.Allowed {
+		p.Line(terminal.Good(d.Reason))
+	} else {
+		p.Line(terminal.Bad(d.Reason))
+	}
+	for _, r := range d.Rules {
+		if p.Line("  by ", r.Name); len(r.Statement) > 0 {
+			p.Line("    ", terminal.Faint(valueText(r.Statement)))
+		}
+	}
+	if len(d.Conditions) > 0 {
+		p.Line("Condition values (set them with --condition):")
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Conditions)) {
+		p.Line("  ", name, " = ", cmp.Or(strings.Join(d.Conditions[name], ", "), "(absent)"))
+	}
+	for _, note := range d.Notes {
+		p.Line(note)
+	}
+}
+
+func accessDenials(c *command.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use: "denials [REQUEST-ID]", Aliases: []string{"why", "explain"}, Short: "Show why recent requests were denied", Args: cobra.MaximumNArgs(1),
+		Long: `Show the latest denied requests with their reasons, or the one with the RequestId
+from a client's error. Each gateway keeps a few thousand denials until it restarts.`,
+		Example: "  hangar access denials\n  hangar access denials 5F3C0A91D27E44B8",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			found, err := command.Fetch(c, cmd, adminclient.ListDenials.WithQuery(url.Values{"requestId": args}))
+			if err != nil {
+				return err
+			}
+			err = c.Print(cmd, found, func(p *terminal.Page) {
+				for i := range found.Entries {
+					printEntry(p, &found.Entries[i])
+				}
+				if len(found.Entries)+len(found.Warnings)+len(args) == 0 {
+					p.Line("No request was denied since the gateways started.")
+				}
+			})
+			switch {
+			case err != nil, len(args) > 0 && len(found.Entries) > 0:
+				return err
+			case len(found.Warnings) > 0:
+				return command.PartialError(errors.New(strings.Join(found.Warnings, "; ")))
+			case len(args) > 0:
+				return command.MissingError("no running gateway has a denial with the id %q: repeat the request, or see hangar audit --requests --failed", args[0])
+			}
+			return nil
+		},
+	}
+}

@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/terminal"
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+func consoleCommand(c *command.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use: "console", GroupID: "cluster", Short: "Print a one-time sign-in link for the web console", Args: cobra.NoArgs,
+		Long: `Print a sign-in link for the web console. It grants all permissions, works once and
+expires after an hour: share it only with administrators.`,
+		Example: "  hangar console",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.API()
+			if err != nil {
+				return err
+			}
+			return command.Run(c, cmd, adminclient.CreateConsoleLink, func(p *terminal.Page, link adminv2.ConsoleLink) {
+				p.Line(strings.TrimSuffix(api.Endpoint, "/") + link.Path)
+			})
+		},
+	}
+}

@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"hangar.example/hangar.git/services/admin"
+	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/cli/command"
+	"hangar.example/hangar.git/services/internal/cli/keycmd"
+)
+
+func jsonCommand(c *command.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use: "json-api OPERATION [JSON]", GroupID: "care", Short: "Call any operation of the Admin API", Args: cobra.RangeArgs(1, 2),
+		Long: `Call any operation of the Admin API and print its JSON response. JSON holds the
+operation's parameters; - reads them from standard input. If an operation has both
+parameters and a body, pass the body as the member "body".`,
+		ValidArgsFunction: c.CompleteArgs(false, keycmd.OperationNames(), nil),
+		Example: `  hangar json-api GetClusterStatus
+  hangar json-api GetBucketInfo '{"globalAlias": "photos"}'
+  hangar json-api CreateKey '{"name": "phone"}'
+  hangar json-api UpdateKey '{"id": "GK0123456789abcdef01234567", "body": {"name": "old phone"}}'
+  hangar json-api ListWorkers '{"node": "*", "body": {"busyOnly": true}}'`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			text := "{}"
+			if len(args) > 1 {
+				text = args[1]
+			}
+			if text == "-" {
+				b, err := io.ReadAll(cmd.InOrStdin())
+				if err != nil {
+					return err
+				}
+				text = string(b)
+			}
+			r, err := rawRequest(args[0], []byte(text))
+			if err != nil {
+				return command.UsageError(err)
+			}
+			a, err := c.Call(cmd, r)
+			if err != nil {
+				return err
+			}
+			return a.Write(cmd.OutOrStdout())
+		},
+	}
+}
+
+// rawRequest turns an operation and its parameters into a request: operations
+// that only tell something take all in the query. Of the others id and node
+// are in the query if nothing else is there beside them and body.
+func rawRequest(op string, text []byte) (adminclient.Request, error) {
+	r := adminclient.Request{Method: http.MethodPost, Operation: op, Body: json.RawMessage(text)}
+	if strings.Trim(op, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" || op == "" {
+		return r, fmt.Errorf("%q is not an operation name such as GetClusterStatus", op)
+	}
+	if !json.Valid(text) {
+		return r, fmt.Errorf("the parameters are not valid JSON: expected an object such as '{\"id\": \"…\"}'")
+	}
+	var members map[string]json.RawMessage
+	isObject := json.Unmarshal(text, &members) == nil
+	tells := admin.Operations()[op] == http.MethodGet
+	if tells && !isObject {
+		return r, fmt.Errorf("the parameters of %s must be a JSON object", op)
+	}
+	query := url.Values{}
+	rest := 0
+	for name, value := range members {
+		switch {
+		case name == "body" && !tells:
+		case tells || name == "id" || name == "node":
+			s := string(value)
+			var word string
+			if json.Unmarshal(value, &word) == nil {
+				s = word
+			}
+			query.Set(name, s)
+		default:
+			rest++
+		}
+	}
+	body, split := members["body"]
+	switch {
+	case tells:
+		r.Method, r.Body, r.Query = http.MethodGet, nil, query
+	case rest == 0 && (split || len(query) > 0):
+		r.Query, r.Body = query, nil
+		if split {
+			r.Body = body
+		}
+	}
+	return r, nil
+}
