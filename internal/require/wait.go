@@ -1,0 +1,122 @@
+package require
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+const (
+	defaultTimeout = time.Minute
+
+	// The pause between checks grows, so that a short wait ends promptly and a long one leaves the
+	// CPU to the code under test.
+	firstPause = time.Millisecond
+	maxPause   = 200 * time.Millisecond
+)
+
+var errFalse = errors.New("the condition is still false")
+
+// Option changes the timing of a wait.
+type Option func(*timing)
+
+type timing struct {
+	timeout              time.Duration
+	firstPause, maxPause time.Duration
+	extendOnProgress     bool
+}
+
+// Within replaces the default timeout of one minute.
+func Within(timeout time.Duration) Option {
+	return func(t *timing) { t.timeout = timeout }
+}
+
+// Every sets a fixed pause between checks, for a check that is expensive or a state that is brief.
+func Every(pause time.Duration) Option {
+	return func(t *timing) { t.firstPause, t.maxPause = pause, pause }
+}
+
+// WhileProgressing restarts the timeout whenever the check returns an error text that it has not
+// returned before, such as a new count. It suits work whose duration depends on the machine.
+func WhileProgressing() Option {
+	return func(t *timing) { t.extendOnProgress = true }
+}
+
+// Eventually calls check until it returns nil. After the timeout, it ends the test with "expected
+// EXPECTED" and the last error, which should describe the state that check found instead.
+func Eventually(t testing.TB, expected string, check func() error, options ...Option) {
+	t.Helper()
+	// Not t.Context, which has already ended when a cleanup function waits.
+	if err := Poll(context.Background(), check, options...); err != nil {
+		t.Fatalf("expected %s: %v", expected, err)
+	}
+}
+
+// Until is Eventually for a condition that has no state to report.
+func Until(t testing.TB, expected string, holds func() bool, options ...Option) {
+	t.Helper()
+	Eventually(t, expected, func() error {
+		if !holds() {
+			return errFalse
+		}
+		return nil
+	}, options...)
+}
+
+// Poll calls check until it returns nil or a Permanent error, the timeout passes, or ctx ends. The
+// result wraps the last error of check. Poll does not interrupt a check that blocks.
+func Poll(ctx context.Context, check func() error, options ...Option) error {
+	timing := timing{timeout: defaultTimeout, firstPause: firstPause, maxPause: maxPause}
+	for _, option := range options {
+		option(&timing)
+	}
+
+	deadline := time.Now().Add(timing.timeout)
+	seen := map[string]bool{}
+	for pause := timing.firstPause; ; pause = min(pause*3/2, timing.maxPause) {
+		err := check()
+		if _, permanent := errors.AsType[permanentError](err); err == nil || permanent {
+			return err
+		}
+
+		if timing.extendOnProgress && !seen[err.Error()] {
+			seen[err.Error()] = true
+			deadline = time.Now().Add(timing.timeout)
+		}
+		remaining := time.Until(deadline)
+		if remaining <= 0 {
+			return fmt.Errorf("timed out after %v: %w", timing.timeout, err)
+		}
+
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		case <-time.After(min(pause, remaining)):
+		}
+	}
+}
+
+// Permanent marks an error of a check that ends the wait at once, such as the exit of the server.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return permanentError{err}
+}
+
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// That returns nil if ok is true, and otherwise an error that describes the observed state. It is
+// the last line of a check:
+//
+//	return require.That(n == 3, "%d nodes are up", n)
+func That(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}
