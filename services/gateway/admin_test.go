@@ -14,6 +14,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
@@ -38,22 +39,22 @@ func credentialsOf(k *catalog.Key) aws.Credentials {
 func askAdmin(t *testing.T, gw *Gateway, command string, as aws.Credentials, presign bool) *http.Response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+gw.Addr().String()+"/minio/admin/v3/"+command, nil)
-	check(t, err)
+	require.NoError(t, err)
 	hash := sigv4.HashPayload(nil)
 	r.Header.Set("X-Amz-Content-Sha256", hash)
 	switch signer := v4.NewSigner(); {
 	case presign:
 		r.URL.RawQuery = "X-Amz-Expires=60"
 		link, headers, err := signer.PresignHTTP(t.Context(), as, r, hash, "s3", "us-east-1", time.Now())
-		check(t, err)
+		require.NoError(t, err)
 		r, err = http.NewRequestWithContext(t.Context(), http.MethodGet, link, nil)
-		check(t, err)
+		require.NoError(t, err)
 		r.Header = headers
 	case as.AccessKeyID != "":
-		check(t, signer.SignHTTP(t.Context(), as, r, hash, "s3", "us-east-1", time.Now()))
+		require.NoError(t, signer.SignHTTP(t.Context(), as, r, hash, "s3", "us-east-1", time.Now()))
 	}
 	resp, err := http.DefaultClient.Do(r)
-	check(t, err)
+	require.NoError(t, err)
 	return resp
 }
 
@@ -62,20 +63,20 @@ func askAdmin(t *testing.T, gw *Gateway, command string, as aws.Credentials, pre
 func TestMinIOAdminAPIAuthorization(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	make := func(k catalog.Key) aws.Credentials {
 		made, _, err := store.CreateKey(t.Context(), k)
-		check(t, err)
+		require.NoError(t, err)
 		return credentialsOf(made)
 	}
 	root := make(catalog.Key{Account: &catalog.Account{Owner: true}})
 	limit, err := policy.OfMinIO([]byte(`{"Statement":[{"Effect":"Allow","Action":["s3:*"],"Resource":["arn:aws:s3:::*"]}]}`))
-	check(t, err)
+	require.NoError(t, err)
 	temporary, err := session.Issue(session.Grant{Parent: root.AccessKeyID, Expires: time.Now().Add(time.Hour)}, root.SecretAccessKey)
-	check(t, err)
+	require.NoError(t, err)
 	child := make(catalog.Key{Parent: root.AccessKeyID})
 	forged, err := session.Issue(session.Grant{Parent: child.AccessKeyID, Expires: time.Now().Add(time.Hour)}, child.SecretAccessKey)
-	check(t, err)
+	require.NoError(t, err)
 	ended := time.Now().Add(-time.Minute)
 	admin := new(management)
 	gw := c.serveWith(t, func(d *Deps) { d.Management = admin }, "HANGAR_S3_MINIO_ADMIN=true")
@@ -99,8 +100,8 @@ func TestMinIOAdminAPIAuthorization(t *testing.T) {
 		before := admin.calls.Load()
 		resp := askAdmin(t, gw, "info", q.as, q.presign)
 		text, err := io.ReadAll(resp.Body)
-		check(t, err)
-		check(t, resp.Body.Close())
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
 		if resp.StatusCode != q.want || (admin.calls.Load() > before) != (q.want == 200) {
 			t.Errorf("%s: %d %s", name, resp.StatusCode, text)
 		}
@@ -111,9 +112,9 @@ func TestMinIOAdminAPIAuthorization(t *testing.T) {
 func TestTrace(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	root, _, err := store.CreateKey(t.Context(), catalog.Key{Account: &catalog.Account{Owner: true}})
-	check(t, err)
+	require.NoError(t, err)
 	gw := c.serveWith(t, func(*Deps) {}, "HANGAR_S3_MINIO_ADMIN=true")
 	resp := askAdmin(t, gw, "trace?s3=true&err=false", credentialsOf(root), false)
 	defer resp.Body.Close()
@@ -121,9 +122,9 @@ func TestTrace(t *testing.T) {
 		t.Fatal(resp.Status)
 	}
 	_, err = c.client("http://"+gw.Addr().String(), http.DefaultClient).HeadBucket(t.Context(), &sdk.HeadBucketInput{Bucket: aws.String("photos")})
-	check(t, err)
+	require.NoError(t, err)
 	line, err := bufio.NewReader(resp.Body).ReadString('\n')
-	check(t, err)
+	require.NoError(t, err)
 	if !strings.Contains(line, `"funcname":"s3.HeadBucket"`) || !strings.Contains(line, `"path":"/photos"`) || strings.Contains(line, "Signature=") {
 		t.Error(line)
 	}

@@ -24,6 +24,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
@@ -52,29 +53,22 @@ func newCluster(t *testing.T) *cluster {
 	defer cancel()
 	quiet := slog.New(slog.DiscardHandler)
 	srv, err := natsd.Start(natsd.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Logger: quiet})
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { srv.Shutdown() })
 	conn, err := rpc.Connect(ctx, rpc.Options{URL: srv.ClientURL(), Node: object.NewNodeID(), Logger: quiet})
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(conn.Close)
 	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	_, _, err = store.CreateCluster(ctx, catalog.Cluster{ID: "test", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8})
-	check(t, err)
+	require.NoError(t, err)
 	key, _, err := store.CreateKey(ctx, catalog.Key{ID: catalog.NewKeyID(), Secret: catalog.NewSecret(), Name: "test"})
-	check(t, err)
+	require.NoError(t, err)
 	b, _, err := store.CreateBucket(ctx, control.NewBucket{Name: "photos"})
-	check(t, err)
+	require.NoError(t, err)
 	_, err = store.Allow(ctx, b.ID, key.ID, catalog.Permission{Read: true, Write: true, Owner: true})
-	check(t, err)
+	require.NoError(t, err)
 	return &cluster{srv.ClientURL(), conn, key}
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (c *cluster) client(endpoint string, h *http.Client) *sdk.Client {
@@ -99,32 +93,32 @@ func run(t *testing.T, f func(ctx context.Context) error) {
 
 func defaults(t *testing.T, cfg any, environ ...string) {
 	t.Helper()
-	check(t, config.Parse(cfg, environ))
+	require.NoError(t, config.Parse(cfg, environ))
 }
 
 func TestGatewayServesTLS(t *testing.T) {
 	c := newCluster(t)
 	mirror, err := control.NewMirror(c.conn.NATS(), control.MirrorOptions{Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	require.NoError(t, err)
 	run(t, mirror.Run)
-	check(t, mirror.WaitSynced(t.Context()))
+	require.NoError(t, mirror.WaitSynced(t.Context()))
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-	check(t, err)
+	require.NoError(t, err)
 	cert, key, pool := selfSigned(t)
 	var cfg Config
 	defaults(t, &cfg, "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=127.0.0.1:0", "HANGAR_TLS_CERT="+cert, "HANGAR_TLS_KEY="+key)
 	gw, err := New(cfg, Deps{Rows: metatest.NewItems(), Blocks: blocktest.NewStore(),
 		Buckets: adminapi.NewClient(c.conn), View: mirror.View, Await: mirror.WaitRevision, Fresh: mirror.Fresh, Telemetry: tel})
-	check(t, err)
+	require.NoError(t, err)
 	run(t, gw.Run)
 	<-gw.Ready()
 
 	h := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}}
 	s3 := c.client("https://"+gw.Addr().String(), h)
 	_, err = s3.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: aws.String("photos"), Key: aws.String("k"), Body: strings.NewReader("v")})
-	check(t, err)
+	require.NoError(t, err)
 	out, err := s3.HeadObject(t.Context(), &sdk.HeadObjectInput{Bucket: aws.String("photos"), Key: aws.String("k")})
-	check(t, err)
+	require.NoError(t, err)
 	if *out.ContentLength != 1 {
 		t.Errorf("length %d", *out.ContentLength)
 	}
@@ -136,7 +130,7 @@ func TestGatewayServesTLS(t *testing.T) {
 		t.Errorf("health without a layout: %+v", r)
 	}
 	families, err := tel.Registry.Gather()
-	check(t, err)
+	require.NoError(t, err)
 	seen := false
 	for _, f := range families {
 		seen = seen || f.GetName() == "hangar_s3_requests_total"
@@ -149,16 +143,16 @@ func TestGatewayServesTLS(t *testing.T) {
 // TestDrainingGatewayTurnsBalancersAway: /health fails before the listener closes.
 func TestDrainingGatewayTurnsBalancersAway(t *testing.T) {
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-	check(t, err)
+	require.NoError(t, err)
 	var cfg Config
 	defaults(t, &cfg, "HANGAR_S3_DRAIN=25s")
 	gw, err := New(cfg, Deps{Telemetry: tel})
-	check(t, err)
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- gw.Drain(ctx) }()
 	for tel.Health.Check(t.Context()).Checks["s3"] != "about to stop" {
-		check(t, t.Context().Err())
+		require.NoError(t, t.Context().Err())
 	}
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
@@ -174,7 +168,7 @@ func TestProcessJoinsTheCluster(t *testing.T) {
 	run(t, func(ctx context.Context) error { return RunProcess(ctx, cfg, "v1.2.3") })
 	for {
 		nodes, _, err := nodeapi.List(t.Context(), c.conn.NATS(), nodeapi.Quiet)
-		check(t, err)
+		require.NoError(t, err)
 		if len(nodes) == 0 {
 			continue
 		}
@@ -183,7 +177,7 @@ func TestProcessJoinsTheCluster(t *testing.T) {
 			t.Errorf("announced %+v", n)
 		}
 		list, err := c.client("http://"+n.S3Addr, http.DefaultClient).ListBuckets(t.Context(), &sdk.ListBucketsInput{})
-		check(t, err)
+		require.NoError(t, err)
 		if len(list.Buckets) != 1 || *list.Buckets[0].Name != "photos" {
 			t.Errorf("buckets %+v", list.Buckets)
 		}
@@ -193,7 +187,7 @@ func TestProcessJoinsTheCluster(t *testing.T) {
 
 func TestBusyPortIsOneClearError(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	defer ln.Close()
 	_, _, err = (&Gateway{cfg: Config{S3Addr: ln.Addr().String()}}).listen(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "HANGAR_S3_ADDR") || strings.Contains(err.Error(), "\n") {
@@ -214,19 +208,19 @@ func TestConfigIsChecked(t *testing.T) {
 func selfSigned(t *testing.T) (certFile, keyFile string, pool *x509.CertPool) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	check(t, err)
+	require.NoError(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	check(t, err)
+	require.NoError(t, err)
 	pkcs, err := x509.MarshalPKCS8PrivateKey(key)
-	check(t, err)
+	require.NoError(t, err)
 	dir := t.TempDir()
 	certFile, keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	check(t, os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-	check(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs}), 0o600))
+	require.NoError(t, os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+	require.NoError(t, os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs}), 0o600))
 	pool = x509.NewCertPool()
 	parsed, err := x509.ParseCertificate(der)
-	check(t, err)
+	require.NoError(t, err)
 	pool.AddCert(parsed)
 	return certFile, keyFile, pool
 }
@@ -236,19 +230,19 @@ func selfSigned(t *testing.T) (certFile, keyFile string, pool *x509.CertPool) {
 func upload(t *testing.T, c *sdk.Client, bucket, key string) string {
 	t.Helper()
 	up, err := c.CreateMultipartUpload(t.Context(), &sdk.CreateMultipartUploadInput{Bucket: &bucket, Key: &key})
-	check(t, err)
+	require.NoError(t, err)
 	part, err := c.UploadPart(t.Context(), &sdk.UploadPartInput{Bucket: &bucket, Key: &key, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("v")})
-	check(t, err)
+	require.NoError(t, err)
 	out, err := c.CompleteMultipartUpload(t.Context(), &sdk.CompleteMultipartUploadInput{Bucket: &bucket, Key: &key, UploadId: up.UploadId,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag}}}})
-	check(t, err)
+	require.NoError(t, err)
 	return *out.Location
 }
 
 // TestHealthAsMinIO: what is said of how things are depends on who asks for what.
 func TestHealthAsMinIO(t *testing.T) {
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-	check(t, err)
+	require.NoError(t, err)
 	var cfg Config
 	defaults(t, &cfg)
 	if (&Gateway{cfg: cfg}).isMinIOHealth(&httpd.Request{Method: http.MethodGet, RawPath: "/minio/health/live"}) {

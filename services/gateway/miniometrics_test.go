@@ -9,6 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 )
@@ -18,32 +19,32 @@ import (
 func TestMetricsAsMinIO(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	other, _, err := store.CreateKey(t.Context(), catalog.Key{ID: "prometheus", Secret: "minio123", Name: "another"})
-	check(t, err)
+	require.NoError(t, err)
 	owner, _, err := store.CreateKey(t.Context(), catalog.Key{Account: &catalog.Account{Owner: true}})
-	check(t, err)
+	require.NoError(t, err)
 	signed := func(secret, subject, issuer string, ends time.Duration) string {
 		token, err := jwt.NewWithClaims(jwt.SigningMethodHS512, jwt.RegisteredClaims{Subject: subject, Issuer: issuer, ExpiresAt: jwt.NewNumericDate(time.Now().Add(ends))}).SignedString([]byte(secret))
-		check(t, err)
+		require.NoError(t, err)
 		return token
 	}
 	read := func(g *Gateway, page, token string) (int, string) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+g.Addr().String()+"/minio/v2/metrics/"+page, nil)
-		check(t, err)
+		require.NoError(t, err)
 		if token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 		}
 		resp, err := http.DefaultClient.Do(r)
-		check(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		body, err := io.ReadAll(resp.Body)
-		check(t, err)
+		require.NoError(t, err)
 		return resp.StatusCode, string(body)
 	}
 	guarded := c.serve(t, "HANGAR_S3_MINIO_METRICS=jwt")
-	check(t, put(t.Context(), c.client("http://"+guarded.Addr().String(), http.DefaultClient), "cat.jpg", 1000))
+	require.NoError(t, put(t.Context(), c.client("http://"+guarded.Addr().String(), http.DefaultClient), "cat.jpg", 1000))
 	for name, token := range map[string]string{
 		"none": "", "no token": "x", "another secret": signed(strings.Repeat("x", 64), c.key.ID, "prometheus", time.Hour),
 		"over": signed(c.key.Secret, c.key.ID, "prometheus", -time.Hour), "another purpose": signed(c.key.Secret, c.key.ID, "else", time.Hour),

@@ -14,6 +14,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -37,20 +38,20 @@ func newPair(t *testing.T) *pair {
 	t.Helper()
 	c := newCluster(t)
 	mirror, err := control.NewMirror(c.conn.NATS(), control.MirrorOptions{Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	require.NoError(t, err)
 	run(t, mirror.Run)
-	check(t, mirror.WaitSynced(t.Context()))
+	require.NoError(t, mirror.WaitSynced(t.Context()))
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	p := &pair{cluster: c, rows: metatest.NewItems(), mirror: mirror, store: store, bucket: mirror.View().Alias("photos")}
 	blocks := blocktest.NewStore()
 	for range 2 {
 		tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-		check(t, err)
+		require.NoError(t, err)
 		var cfg Config
 		defaults(t, &cfg, "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=127.0.0.1:0")
 		gw, err := New(cfg, Deps{Rows: p.rows, Blocks: blocks, Buckets: adminapi.NewClient(c.conn), View: mirror.View, Telemetry: tel})
-		check(t, err)
+		require.NoError(t, err)
 		run(t, gw.Run)
 		<-gw.Ready()
 		p.clients = append(p.clients, c.client("http://"+gw.Addr().String(), http.DefaultClient))
@@ -65,8 +66,8 @@ func (p *pair) limit(t *testing.T, objects, bytes *int64) {
 		b.MaxObjects, b.MaxBytes = objects, bytes
 		return nil
 	})
-	check(t, err)
-	check(t, p.mirror.WaitRevision(t.Context(), rev))
+	require.NoError(t, err)
+	require.NoError(t, p.mirror.WaitRevision(t.Context(), rev))
 }
 
 func put(ctx context.Context, c *sdk.Client, key string, size int) error {
@@ -85,7 +86,7 @@ func overQuota(err error) bool {
 func TestQuotaOverTwoGateways(t *testing.T) {
 	const limit, writers, size = 40, 4, 1000
 	p := newPair(t)
-	check(t, put(t.Context(), p.clients[0], "first", size))
+	require.NoError(t, put(t.Context(), p.clients[0], "first", size))
 	p.limit(t, nil, aws.Int64(limit*size))
 	var writing sync.WaitGroup
 	for g, c := range p.clients {
@@ -115,15 +116,15 @@ func TestQuotaOverTwoGateways(t *testing.T) {
 		}
 	}
 	p.limit(t, nil, nil)
-	check(t, put(t.Context(), p.clients[1], "without a limit", size))
+	require.NoError(t, put(t.Context(), p.clients[1], "without a limit", size))
 	p.limit(t, aws.Int64(held.Count), nil)
 	if err := put(t.Context(), p.clients[0], "one more", 1); !overQuota(err) {
 		t.Errorf("with too many already: %v", err)
 	}
-	check(t, put(t.Context(), p.clients[0], "first", size)) // an overwrite
+	require.NoError(t, put(t.Context(), p.clients[0], "first", size)) // an overwrite
 	for _, key := range []string{"first", "without a limit"} {
 		_, err := p.clients[1].DeleteObject(t.Context(), &sdk.DeleteObjectInput{Bucket: aws.String("photos"), Key: aws.String(key)})
-		check(t, err)
+		require.NoError(t, err)
 	}
-	check(t, put(t.Context(), p.clients[0], "one more", 1))
+	require.NoError(t, put(t.Context(), p.clients[0], "one more", 1))
 }

@@ -24,6 +24,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -42,18 +43,18 @@ func (c *cluster) serve(t *testing.T, environ ...string) *Gateway {
 func (c *cluster) serveWith(t *testing.T, change func(*Deps), environ ...string) *Gateway {
 	t.Helper()
 	mirror, err := control.NewMirror(c.conn.NATS(), control.MirrorOptions{Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	require.NoError(t, err)
 	run(t, mirror.Run)
-	check(t, mirror.WaitSynced(t.Context()))
+	require.NoError(t, mirror.WaitSynced(t.Context()))
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-	check(t, err)
+	require.NoError(t, err)
 	var cfg Config
 	defaults(t, &cfg, append(environ, "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=127.0.0.1:0")...)
 	deps := Deps{Rows: metatest.NewItems(), Blocks: blocktest.NewStore(),
 		Buckets: adminapi.NewClient(c.conn), View: mirror.View, Await: mirror.WaitRevision, Fresh: mirror.Fresh, Telemetry: tel}
 	change(&deps)
 	gw, err := New(cfg, deps)
-	check(t, err)
+	require.NoError(t, err)
 	run(t, gw.Run)
 	<-gw.Ready()
 	return gw
@@ -63,11 +64,11 @@ func (c *cluster) serveWith(t *testing.T, change func(*Deps), environ ...string)
 func (c *cluster) set(t *testing.T, name string, website *setting.Website) {
 	t.Helper()
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	b, _, err := store.CreateBucket(t.Context(), control.NewBucket{Name: name, Keys: map[string]catalog.Permission{c.key.ID: catalog.AllPermissions}})
-	check(t, err)
+	require.NoError(t, err)
 	_, _, err = store.UpdateBucket(t.Context(), b.ID, func(b *catalog.Bucket) error { b.Website = website; return nil })
-	check(t, err)
+	require.NoError(t, err)
 }
 
 func TestSites(t *testing.T) {
@@ -81,10 +82,10 @@ func TestSites(t *testing.T) {
 	s3 := c.client("http://"+gw.Addr().String(), http.DefaultClient)
 	for key, body := range map[string]string{"index.html": "home", "posts/index.html": "posts", "a b/ü.txt": "umlaut", "oops/404.html": "<b>lost</b>"} {
 		_, err := s3.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: aws.String("blog.example.org"), Key: &key, Body: strings.NewReader(body), ContentType: aws.String("text/x-test")})
-		check(t, err)
+		require.NoError(t, err)
 	}
 	_, err := s3.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: aws.String("blog.example.org"), Key: aws.String("sent"), WebsiteRedirectLocation: aws.String("/posts/")})
-	check(t, err)
+	require.NoError(t, err)
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	t.Cleanup(client.CloseIdleConnections)
 	for _, v := range []struct {
@@ -110,33 +111,33 @@ func TestSites(t *testing.T) {
 		{"GET", "none.example.org", "/", 404, "", "NoSuchBucket"},
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), v.method, "http://"+gw.WebAddr().String()+v.path, nil)
-		check(t, err)
+		require.NoError(t, err)
 		r.Host = v.host
 		resp, err := client.Do(r)
-		check(t, err)
+		require.NoError(t, err)
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		check(t, err)
+		require.NoError(t, err)
 		if resp.StatusCode != v.status || resp.Header.Get("Location") != v.location || !strings.Contains(string(body), v.body) || strings.Contains(string(body), "<script>") {
 			t.Errorf("%s %s%s: %s to %q: %s", v.method, v.host, v.path, resp.Status, resp.Header.Get("Location"), body)
 		}
 	}
 	// The S3 API still refuses anonymous reads, and conditional requests work as in S3.
 	resp, err := client.Get("http://" + gw.Addr().String() + "/blog.example.org/index.html")
-	check(t, err)
+	require.NoError(t, err)
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusForbidden {
 		t.Errorf("S3 without a signature: %s", resp.Status)
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+gw.WebAddr().String()+"/", nil)
-	check(t, err)
+	require.NoError(t, err)
 	r.Host = "blog.example.org"
 	r.Header.Set("Range", "bytes=1-2")
 	resp, err = client.Do(r)
-	check(t, err)
+	require.NoError(t, err)
 	part, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
-	check(t, err)
+	require.NoError(t, err)
 	if resp.StatusCode != http.StatusPartialContent || string(part) != "om" {
 		t.Errorf("a range: %s %q", resp.Status, part)
 	}
@@ -155,7 +156,7 @@ type provider struct {
 
 func newProvider(t *testing.T) *provider {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	check(t, err)
+	require.NoError(t, err)
 	p := &provider{key: key}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
@@ -184,11 +185,11 @@ func (p *provider) token(t *testing.T, claims map[string]any) string {
 	t.Helper()
 	claims["iss"], claims["sub"] = p.URL, "ann"
 	body, err := json.Marshal(claims)
-	check(t, err)
+	require.NoError(t, err)
 	text := encode([]byte(`{"alg":"RS256","kid":"1"}`)) + "." + encode(body)
 	sum := sha256.Sum256([]byte(text))
 	signature, err := rsa.SignPKCS1v15(rand.Reader, p.key, crypto.SHA256, sum[:])
-	check(t, err)
+	require.NoError(t, err)
 	return text + "." + encode(signature)
 }
 
@@ -204,19 +205,19 @@ func TestTemporaryCredentials(t *testing.T) {
 		return err
 	}
 	me, err := tokens.GetCallerIdentity(t.Context(), nil)
-	check(t, err)
+	require.NoError(t, err)
 	if *me.UserId != c.key.ID {
 		t.Errorf("the caller is %+v", me)
 	}
 	session, err := tokens.GetSessionToken(t.Context(), nil)
-	check(t, err)
-	check(t, list(session.Credentials.AccessKeyId, session.Credentials.SecretAccessKey, session.Credentials.SessionToken))
+	require.NoError(t, err)
+	require.NoError(t, list(session.Credentials.AccessKeyId, session.Credentials.SecretAccessKey, session.Credentials.SessionToken))
 	if left := time.Until(*session.Credentials.Expiration); left > 12*time.Hour || left < 12*time.Hour-time.Minute {
 		t.Errorf("without a duration it ends in %s", left)
 	}
 	role, err := tokens.AssumeRole(t.Context(), &sts.AssumeRoleInput{RoleArn: aws.String("arn:aws:iam::000000000000:role/any"), RoleSessionName: aws.String("build"), DurationSeconds: aws.Int32(900),
 		Policy: aws.String(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:GetObject","Resource":"*"}]}`)})
-	check(t, err)
+	require.NoError(t, err)
 	if left := time.Until(*role.Credentials.Expiration); left > 15*time.Minute || left < 14*time.Minute {
 		t.Errorf("it ends in %s", left)
 	}
@@ -229,8 +230,8 @@ func TestTemporaryCredentials(t *testing.T) {
 			RoleArn: aws.String("arn:aws:iam::000000000000:role/" + c.key.Name), RoleSessionName: aws.String("ann"), WebIdentityToken: &token})
 	}
 	ann, err := in(idp.token(t, map[string]any{"aud": "hangar", "exp": hour, "policy": []string{"other", c.key.Name}}))
-	check(t, err)
-	check(t, list(ann.Credentials.AccessKeyId, ann.Credentials.SecretAccessKey, ann.Credentials.SessionToken))
+	require.NoError(t, err)
+	require.NoError(t, list(ann.Credentials.AccessKeyId, ann.Credentials.SecretAccessKey, ann.Credentials.SessionToken))
 	for want, token := range map[string]string{
 		"ExpiredTokenException": idp.token(t, map[string]any{"aud": "hangar", "exp": time.Now().Add(-time.Hour).Unix(), "policy": c.key.Name}),
 		"InvalidIdentityToken":  idp.token(t, map[string]any{"aud": "another", "exp": hour, "policy": c.key.Name}),
@@ -242,9 +243,9 @@ func TestTemporaryCredentials(t *testing.T) {
 	}
 	// An empty policy claim in the identity token does not match an access key with an empty name.
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	_, _, err = store.UpdateKey(t.Context(), c.key.ID, func(k *catalog.Key) error { k.Name = ""; return nil })
-	check(t, err)
+	require.NoError(t, err)
 	c.key.Name = ""
 	if got, err := in(idp.token(t, map[string]any{"aud": "hangar", "exp": hour, "policy": []string{""}})); err == nil || !strings.Contains(err.Error(), "AccessDenied") {
 		t.Errorf("with an empty name somebody is %+v: %v", got, err)

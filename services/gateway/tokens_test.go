@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 )
 
@@ -23,7 +24,7 @@ func ask(t *testing.T, endpoint string, parameters url.Values, inAddress bool, s
 		body, target = "", target+"?"+body
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, target, strings.NewReader(body))
-	check(t, err)
+	require.NoError(t, err)
 	if !inAddress {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
@@ -31,10 +32,10 @@ func ask(t *testing.T, endpoint string, parameters url.Values, inAddress bool, s
 		sign(r, body)
 	}
 	resp, err := http.DefaultClient.Do(r)
-	check(t, err)
+	require.NoError(t, err)
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
-	check(t, err)
+	require.NoError(t, err)
 	return resp.StatusCode, string(b)
 }
 
@@ -46,7 +47,7 @@ func TestTokensForMinIOsClients(t *testing.T) {
 	endpoint := "http://" + gw.Addr().String()
 	sign := func(r *http.Request, body string) {
 		cred := aws.Credentials{AccessKeyID: c.key.ID, SecretAccessKey: c.key.Secret}
-		check(t, v4.NewSigner().SignHTTP(t.Context(), cred, r, sigv4.HashPayload([]byte(body)), "sts", "hangar", time.Now()))
+		require.NoError(t, v4.NewSigner().SignHTTP(t.Context(), cred, r, sigv4.HashPayload([]byte(body)), "sts", "hangar", time.Now()))
 	}
 	week := url.Values{"Version": {"2011-06-15"}, "DurationSeconds": {"604800"}}
 	role := url.Values{"Action": {"AssumeRole"}, "Version": week["Version"], "DurationSeconds": week["DurationSeconds"]}

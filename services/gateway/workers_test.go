@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -24,18 +25,18 @@ import (
 func (c *cluster) startGateway(t *testing.T) *Gateway {
 	t.Helper()
 	mirror, err := control.NewMirror(c.conn.NATS(), control.MirrorOptions{Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	require.NoError(t, err)
 	run(t, mirror.Run)
-	check(t, mirror.WaitSynced(t.Context()))
+	require.NoError(t, mirror.WaitSynced(t.Context()))
 	tel, err := telemetry.New(t.Context(), telemetry.Config{LogLevel: slog.LevelError}, "gateway", "test")
-	check(t, err)
+	require.NoError(t, err)
 	var cfg Config
 	defaults(t, &cfg, "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=")
 	gw, err := New(cfg, Deps{
 		Rows: metatest.NewItems(), Blocks: blocktest.NewStore(), Buckets: adminapi.NewClient(c.conn), Conn: c.conn,
 		View: mirror.View, Await: mirror.WaitRevision, Fresh: mirror.Fresh, Telemetry: tel,
 	})
-	check(t, err)
+	require.NoError(t, err)
 	run(t, gw.Run)
 	<-gw.Ready()
 	return gw
@@ -57,7 +58,7 @@ func eventually(t *testing.T, event string, done func() bool) {
 // status.
 func sweep(t *testing.T, gw *Gateway) nodeapi.Worker {
 	t.Helper()
-	check(t, gw.workers.sweep.Start())
+	require.NoError(t, gw.workers.sweep.Start())
 	eventually(t, "the sweep ends", func() bool { return !gw.workers.sweep.Running() })
 	return gw.workers.sweep.Status()
 }
@@ -68,28 +69,28 @@ func putOrphans(t *testing.T, rows metaapi.Rows, bucket object.BucketID, n int) 
 	for range n {
 		head := record.ManifestHead{Key: "gone", Version: object.NewVersionID(), Written: time.Now().Add(-72 * time.Hour)}
 		_, err := rows.Put(t.Context(), record.ManifestKey(bucket, record.NewManifestID(head.Version, 0), 0), &metaapi.Value{Head: head.Append(nil)})
-		check(t, err)
+		require.NoError(t, err)
 	}
 }
 
 func hasBlockLists(t *testing.T, rows metaapi.Rows, bucket object.BucketID) bool {
 	t.Helper()
 	page, err := rows.Scan(t.Context(), metaapi.Range{Table: metaapi.Manifests, Bucket: bucket, Limit: 1})
-	check(t, err)
+	require.NoError(t, err)
 	return len(page.Entries) > 0
 }
 
 func TestSweepCoversAllPagesAndSkipsACorruptBucket(t *testing.T) {
 	c := newCluster(t)
 	store, err := control.OpenStore(t.Context(), c.conn.NATS(), control.StoreOptions{})
-	check(t, err)
+	require.NoError(t, err)
 	_, _, err = store.CreateBucket(t.Context(), control.NewBucket{Name: "videos"})
-	check(t, err)
+	require.NoError(t, err)
 	gw := c.startGateway(t)
-	check(t, gw.workers.SetVariable(t.Context(), "block-lists-tranquility", "0"))
+	require.NoError(t, gw.workers.SetVariable(t.Context(), "block-lists-tranquility", "0"))
 	rows, buckets := gw.deps.Rows, gw.deps.View().BucketIDs()
 	_, err = rows.Put(t.Context(), record.ManifestKey(buckets[0], object.NewManifestID(), 0), &metaapi.Value{Head: []byte{0xFF}})
-	check(t, err)
+	require.NoError(t, err)
 	putOrphans(t, rows, buckets[1], 501) // a page has 500 rows
 	if status := sweep(t, gw); status.Errors != 1 || status.Progress != "100 %" || hasBlockLists(t, rows, buckets[1]) {
 		t.Errorf("after the sweep: %+v; orphans left: %t", status, hasBlockLists(t, rows, buckets[1]))
@@ -103,7 +104,7 @@ func TestOnlyTheOldestGatewaySweeps(t *testing.T) {
 	announce := func(n nodeapi.Node) (stop func() error) {
 		n.Service = "gateway"
 		stop, err := nodeapi.Register(c.conn.NATS(), n, nil)
-		check(t, err)
+		require.NoError(t, err)
 		return stop
 	}
 	older := object.NewNodeID()
@@ -119,7 +120,7 @@ func TestOnlyTheOldestGatewaySweeps(t *testing.T) {
 	if !hasBlockLists(t, rows, bucket) {
 		t.Error("the newer gateway has swept")
 	}
-	check(t, stopOlder())
+	require.NoError(t, stopOlder())
 	if status := sweep(t, gw); hasBlockLists(t, rows, bucket) {
 		t.Errorf("the oldest eligible gateway has not swept: %+v", status)
 	}
@@ -138,7 +139,7 @@ func TestWorkersOfAGatewayProcess(t *testing.T) {
 			eventually(t, "the gateway is listed", func() bool {
 				var err error
 				nodes, _, err = nodeapi.List(t.Context(), c.conn.NATS(), nodeapi.Quiet)
-				check(t, err)
+				require.NoError(t, err)
 				return len(nodes) > 0
 			})
 			if nodes[0].RequestsOnly != (want == nil) {
@@ -156,7 +157,7 @@ func workerNames(t *testing.T, conn *rpc.Conn, gateway object.NodeID) (names []s
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	list, err := nodeapi.Remote{Caller: conn, Service: "gateway", Node: gateway}.Workers(ctx)
-	check(t, err)
+	require.NoError(t, err)
 	for _, w := range list {
 		names = append(names, w.Name)
 	}

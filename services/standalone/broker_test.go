@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
@@ -77,12 +78,12 @@ func (j *journal) violations() (lines []string) {
 func newGuarded(t *testing.T) *guarded {
 	t.Helper()
 	g := &guarded{dir: filepath.Join(t.TempDir(), "secrets"), log: &journal{}}
-	must(t, secrets.Make(secrets.Options{Dir: g.dir, Owner: -1}))
+	require.NoError(t, secrets.Make(secrets.Options{Dir: g.dir, Owner: -1}))
 	s, err := natsd.Start(natsd.Options{
 		Dir: t.TempDir(), Listen: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(g.log, nil)),
 		UsersFile: g.file("nats/users.conf"), TLSCert: g.file("nats/tls.crt"), TLSKey: g.file("nats/tls.key"),
 	})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(s.Shutdown)
 	g.url = s.ClientURL()
 	return g
@@ -95,7 +96,7 @@ func (g *guarded) password(t *testing.T, user string) string {
 	for _, u := range broker.Users() {
 		if u.Name == user {
 			b, err := os.ReadFile(g.file(secrets.PasswordFile(u)))
-			must(t, err)
+			require.NoError(t, err)
 			return strings.TrimSpace(string(b))
 		}
 	}
@@ -110,7 +111,7 @@ func (g *guarded) as(t *testing.T, user string) *rpc.Conn {
 		URL: g.url, User: user, Password: g.password(t, user), TLSCA: g.file("ca.crt"), InboxPrefix: "_INBOX_" + user,
 		Node: object.NewNodeID(), Logger: slog.New(slog.DiscardHandler),
 	})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -124,18 +125,11 @@ func (g *guarded) environ(service, zone string, more ...string) []string {
 	}, more...)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // launch runs a service until the test ends.
 func launch[C any](t *testing.T, environ []string, run func(context.Context, C, string) error) {
 	t.Helper()
 	var c C
-	must(t, config.Parse(&c, environ))
+	require.NoError(t, config.Parse(&c, environ))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- run(ctx, c, "v1.2.3") }()
@@ -152,7 +146,7 @@ func launch[C any](t *testing.T, environ []string, run func(context.Context, C, 
 func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 	g := newGuarded(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
 	addr := l.Addr().String()
 	l.Close()
 	storage := func(zone string) {
@@ -168,9 +162,9 @@ func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 	launch(t, g.environ("gateway", "z1", "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=127.0.0.1:0"), gateway.RunProcess)
 
 	access, err := datadir.ReadAccess(g.dir)
-	must(t, err)
+	require.NoError(t, err)
 	api, err := adminclient.Access{Endpoint: "https://" + addr, Token: access.AdminToken, CA: g.file("ca.crt")}.Client()
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(api.HTTP.CloseIdleConnections)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
@@ -179,7 +173,7 @@ func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 		AccessKey: access.AccessKey, SecretKey: access.SecretKey,
 	}
 	made, err := birth.Make(ctx, cluster)
-	must(t, err)
+	require.NoError(t, err)
 	if !made.Key {
 		t.Error("no key was made")
 	}
@@ -192,7 +186,7 @@ func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 	storage("z3")
 	cluster.Meta, cluster.Blocks = 3, 3
 	made, err = birth.Make(ctx, cluster)
-	must(t, err)
+	require.NoError(t, err)
 	if made.Key || len(made.Idle) != 2 {
 		t.Errorf("a key was made twice, or nodes got roles unasked: %+v", made)
 	}
@@ -201,9 +195,9 @@ func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 		roles[i] = map[string]any{"id": id, "zone": "z3", "capacity": 1 << 40, "tags": []string{}}
 	}
 	_, err = api.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "UpdateClusterLayout", Body: map[string]any{"roles": roles}})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = api.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "ApplyClusterLayout", Body: map[string]any{"version": 2}})
-	must(t, err)
+	require.NoError(t, err)
 	for {
 		changed := view.Changed()
 		if now := view.View().Layout; now != nil && now.Version == 2 && !now.Joint() {
@@ -217,9 +211,9 @@ func TestServicesNeedNoMoreThanTheirRights(t *testing.T) {
 	}
 	asGateway(t, g, access.AccessKey, view)
 	_, err = api.Call(ctx, adminclient.Request{Method: http.MethodPost, Operation: "DeleteKey", Query: url.Values{"id": {access.AccessKey}}})
-	must(t, err)
+	require.NoError(t, err)
 	made, err = birth.Make(ctx, cluster)
-	must(t, err)
+	require.NoError(t, err)
 	if made.Key || !made.KeyDeleted {
 		t.Errorf("after the key was deleted: %+v", made)
 	}
@@ -235,17 +229,17 @@ func asGateway(t *testing.T, g *guarded, key string, m *control.Mirror) {
 	rings := process.Rings{Mirror: m}
 	rows := metaclient.New(conn, rings, register.NewClock(register.NewNode(), time.Now), metaclient.Options{})
 	content, err := blockrpc.NewClient(conn, rings.Blocks, blockrpc.Options{})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(content.Close)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
 	buckets := adminapi.NewClient(conn)
 	bucket, err := buckets.Create(ctx, key, "bucket-"+object.NewNodeID().String()[:8])
-	must(t, err)
+	require.NoError(t, err)
 	row := metaapi.RowKey{Table: metaapi.Objects, Bucket: bucket, Key: "k"}
 	_, err = rows.Put(ctx, row, &metaapi.Value{Head: []byte("head"), Count: 1, Bytes: 4})
-	must(t, err)
+	require.NoError(t, err)
 	if got, err := rows.Get(ctx, row); err != nil || got.Value == nil {
 		t.Errorf("the row: %v, %v", got, err)
 	}
@@ -255,7 +249,7 @@ func asGateway(t *testing.T, g *guarded, key string, m *control.Mirror) {
 	}
 	owner := blockapi.Owner{Bucket: bucket, Key: "k", Version: object.NewVersionID(), Manifest: object.NewManifestID()}
 	hash, err := content.Put(ctx, owner, bytes.Repeat([]byte("x"), 1<<20))
-	must(t, err)
+	require.NoError(t, err)
 	if _, err := content.Get(ctx, hash); err != nil {
 		t.Errorf("the block: %v", err)
 	}
@@ -264,20 +258,20 @@ func asGateway(t *testing.T, g *guarded, key string, m *control.Mirror) {
 	}
 	other := owner
 	other.Manifest = object.NewManifestID()
-	must(t, content.Reference(ctx, other, []object.Hash{hash}))
+	require.NoError(t, content.Reference(ctx, other, []object.Hash{hash}))
 	content.Release(ctx, blockapi.Released{Bucket: bucket, Key: "k", Version: owner.Version})
 	_, err = rows.Put(ctx, row, nil)
-	must(t, err)
+	require.NoError(t, err)
 	for name, value := range map[string]any{
 		"lifecycle": setting.Lifecycle{{ID: "r", Enabled: true, AbortUploadsAfterDays: 7}},
 		"cors":      setting.CORS{{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}}},
 		"tags":      setting.Tags{{Key: "k", Value: "v"}},
 	} {
 		c, err := setting.Of(name, value)
-		must(t, err)
-		must(t, buckets.Set(ctx, key, bucket, c))
+		require.NoError(t, err)
+		require.NoError(t, buckets.Set(ctx, key, bucket, c))
 	}
-	must(t, buckets.Delete(ctx, key, bucket))
+	require.NoError(t, buckets.Delete(ctx, key, bucket))
 }
 
 // readMany reads rows together, as whoever looks for the owners of blocks does.
@@ -301,7 +295,7 @@ func readMany(t *testing.T, conn *rpc.Conn, m *control.Mirror) {
 func follow(t *testing.T, g *guarded) *control.Mirror {
 	t.Helper()
 	m, err := control.NewMirror(g.as(t, "gateway").NATS(), control.MirrorOptions{Log: slog.New(slog.DiscardHandler)})
-	must(t, err)
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- m.Run(ctx) }()
@@ -311,7 +305,7 @@ func follow(t *testing.T, g *guarded) *control.Mirror {
 			t.Error(err)
 		}
 	})
-	must(t, m.WaitSynced(t.Context()))
+	require.NoError(t, m.WaitSynced(t.Context()))
 	return m
 }
 
@@ -319,12 +313,12 @@ func follow(t *testing.T, g *guarded) *control.Mirror {
 func TestInvitationsFollowRights(t *testing.T) {
 	g := newGuarded(t)
 	node := g.as(t, "blocks")
-	must(t, node.Open(t.Context(), rpc.Inlet{Afar: true}))
+	require.NoError(t, node.Open(t.Context(), rpc.Inlet{Afar: true}))
 	for _, op := range []string{"put", "get"} {
 		_, err := node.Handle(rpc.NodeSubject("blocks", op, node.Node()), func(context.Context, rpc.Message) (rpc.Message, error) {
 			return rpc.Message{}, nil
 		})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	var asking sync.WaitGroup
 	for _, c := range []struct {
@@ -349,9 +343,9 @@ func TestAStolenGatewayPasswordOpensLittle(t *testing.T) {
 	g := newGuarded(t)
 	owner := g.as(t, "control")
 	store, err := control.OpenStore(t.Context(), owner.NATS(), control.StoreOptions{})
-	must(t, err)
+	require.NoError(t, err)
 	_, _, err = store.CreateCluster(t.Context(), catalog.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
-	must(t, err)
+	require.NoError(t, err)
 	node := g.as(t, "meta")
 	ordered := make(chan string, 16)
 	for _, op := range []string{"transfer", "adopt", "set-variable", "digests"} {
@@ -359,7 +353,7 @@ func TestAStolenGatewayPasswordOpensLittle(t *testing.T) {
 			ordered <- op
 			return rpc.Message{}, nil
 		})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	thief := g.as(t, "gateway")
 	nc := thief.NATS()
@@ -384,17 +378,17 @@ func TestAStolenGatewayPasswordOpensLittle(t *testing.T) {
 	}
 	// An order put into another's mouth: the answer to a request would be sent to
 	// the subject of an order.
-	must(t, nc.PublishMsg(&nats.Msg{Subject: "hangar.meta.n.scan." + node.Node().String(), Reply: rpc.NodeSubject("meta", "transfer", node.Node()), Data: []byte("x")}))
-	must(t, nc.Flush())
+	require.NoError(t, nc.PublishMsg(&nats.Msg{Subject: "hangar.meta.n.scan." + node.Node().String(), Reply: rpc.NodeSubject("meta", "transfer", node.Node()), Data: []byte("x")}))
+	require.NoError(t, nc.Flush())
 	select {
 	case op := <-ordered:
 		t.Errorf("a gateway ordered %q", op)
 	default:
 	}
 	js, err := jetstream.New(owner.NATS())
-	must(t, err)
+	require.NoError(t, err)
 	s, err := js.Stream(t.Context(), "KV_"+control.BucketName)
-	must(t, err)
+	require.NoError(t, err)
 	if n := s.CachedInfo().State.LastSeq; n != 1 {
 		t.Errorf("the control state has %d records, want 1", n)
 	}
@@ -404,8 +398,8 @@ func TestAStolenGatewayPasswordOpensLittle(t *testing.T) {
 func refused(t *testing.T, g *guarded, subject string, do func() error, nc *nats.Conn) {
 	t.Helper()
 	before := len(g.log.violations())
-	must(t, do())
-	must(t, nc.Flush())
+	require.NoError(t, do())
+	require.NoError(t, nc.Flush())
 	if len(g.log.violations()) == before {
 		t.Errorf("%s was not refused", subject)
 	}

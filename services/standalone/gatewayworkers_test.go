@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -19,16 +20,16 @@ func TestGatewayWorkersHaveTheirPermissions(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	store, err := control.OpenStore(ctx, g.as(t, "control").NATS(), control.StoreOptions{})
-	must(t, err)
+	require.NoError(t, err)
 	_, _, err = store.CreateCluster(ctx, catalog.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
-	must(t, err)
+	require.NoError(t, err)
 	launch(t, g.environ("gateway", "z1", "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR="), gateway.RunProcess)
 
 	var found []nodeapi.Node
 	for peer := g.as(t, "gateway"); len(found) == 0; {
-		must(t, patience.Sleep(ctx, 20*time.Millisecond))
+		require.NoError(t, patience.Sleep(ctx, 20*time.Millisecond))
 		found, err = nodeapi.Gateways(ctx, peer.NATS())
-		must(t, err)
+		require.NoError(t, err)
 	}
 	workers, err := nodeapi.Remote{Caller: g.as(t, "admin"), Service: "gateway", Node: found[0].ID}.Workers(ctx)
 	if err != nil || len(workers) == 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
@@ -38,7 +39,7 @@ type trio struct {
 func newTrio(t *testing.T) *trio {
 	t.Helper()
 	c := &trio{guarded: guarded{dir: filepath.Join(t.TempDir(), "secrets"), log: &journal{}}}
-	must(t, secrets.Make(secrets.Options{Dir: c.dir, Owner: -1}))
+	require.NoError(t, secrets.Make(secrets.Options{Dir: c.dir, Owner: -1}))
 	var clients, peers [3]string
 	for i := range clients {
 		clients[i], peers[i] = freePort(t), freePort(t)
@@ -64,14 +65,14 @@ func newTrio(t *testing.T) *trio {
 func (c *trio) start(t *testing.T, i int) {
 	t.Helper()
 	s, err := natsd.Start(c.options[i])
-	must(t, err)
+	require.NoError(t, err)
 	c.servers[i] = s
 }
 
 func freePort(t *testing.T) string {
 	t.Helper()
 	addr, err := freeport.Addr(t.Context())
-	must(t, err)
+	require.NoError(t, err)
 	return addr
 }
 
@@ -84,18 +85,18 @@ func TestNoServiceWritesTheControlState(t *testing.T) {
 	defer cancel()
 	owner := c.as(t, "control")
 	store, err := control.OpenStore(ctx, owner.NATS(), control.StoreOptions{Replicas: 3})
-	must(t, err)
+	require.NoError(t, err)
 	_, _, err = store.CreateCluster(ctx, catalog.Cluster{ID: "x", Region: "hangar", ReplicationFactor: 1, PartitionBits: 3})
-	must(t, err)
+	require.NoError(t, err)
 	key, before, err := store.CreateKey(ctx, catalog.Key{Name: "kept"})
-	must(t, err)
+	require.NoError(t, err)
 	gone, _, err := store.CreateKey(ctx, catalog.Key{Name: "gone"})
-	must(t, err)
+	require.NoError(t, err)
 	view := follow(t, &c.guarded)
-	must(t, view.WaitRevision(ctx, before))
+	require.NoError(t, view.WaitRevision(ctx, before))
 	before, err = store.DeleteKey(ctx, view.View(), gone.ID) // a marker: a record without content
-	must(t, err)
-	must(t, view.WaitRevision(ctx, before))
+	require.NoError(t, err)
+	require.NoError(t, view.WaitRevision(ctx, before))
 
 	for _, user := range broker.Users() {
 		if user.Account == broker.ControlAccount {
@@ -117,11 +118,11 @@ func TestNoServiceWritesTheControlState(t *testing.T) {
 		t.Errorf("%d consumers were made", s.Consumers)
 	}
 	_, after, err := store.CreateKey(ctx, catalog.Key{Name: "after"})
-	must(t, err)
+	require.NoError(t, err)
 	if after != before+1 {
 		t.Errorf("revision %d after %d", after, before)
 	}
-	must(t, view.WaitRevision(ctx, after))
+	require.NoError(t, view.WaitRevision(ctx, after))
 	same(t, view.View(), key, gone)
 
 	for _, s := range c.servers {
@@ -131,12 +132,12 @@ func TestNoServiceWritesTheControlState(t *testing.T) {
 		c.start(t, i)
 	}
 	again := follow(t, &c.guarded)
-	must(t, again.WaitRevision(ctx, after))
+	require.NoError(t, again.WaitRevision(ctx, after))
 	same(t, again.View(), key, gone)
 	_, last, err := store.CreateKey(ctx, catalog.Key{Name: "last"})
-	must(t, err)
-	must(t, again.WaitRevision(ctx, last))
-	must(t, view.WaitRevision(ctx, last)) // the one that saw the restart
+	require.NoError(t, err)
+	require.NoError(t, again.WaitRevision(ctx, last))
+	require.NoError(t, view.WaitRevision(ctx, last)) // the one that saw the restart
 }
 
 func same(t *testing.T, v *control.View, key, gone *catalog.Key) {
@@ -149,9 +150,9 @@ func same(t *testing.T, v *control.View, key, gone *catalog.Key) {
 func streamInfo(ctx context.Context, t *testing.T, conn *rpc.Conn) *jetstream.StreamInfo {
 	t.Helper()
 	msg, err := conn.NATS().RequestWithContext(ctx, control.StreamInfoSubject, nil)
-	must(t, err)
+	require.NoError(t, err)
 	info := new(jetstream.StreamInfo)
-	must(t, json.Unmarshal(msg.Data, info))
+	require.NoError(t, json.Unmarshal(msg.Data, info))
 	return info
 }
 
@@ -195,10 +196,10 @@ func byAnswers(t *testing.T, nc *nats.Conn, key, gone string) {
 			{control.ReadSubject, `{"multi_last":["$KV.` + control.BucketName + `.>"],"batch":100}`},
 		} {
 			m := &nats.Msg{Subject: ask.subject, Reply: reply, Data: []byte(ask.body), Header: nats.Header{"Nats-Rollup": {"all"}, "KV-Operation": {"PURGE"}}}
-			must(t, nc.PublishMsg(m))
+			require.NoError(t, nc.PublishMsg(m))
 		}
 	}
-	must(t, nc.Flush())
+	require.NoError(t, nc.Flush())
 }
 
 // byOwnRequests has the thief be asked by itself, and answer to a forbidden
@@ -211,8 +212,8 @@ func byOwnRequests(t *testing.T, g *guarded, thief *rpc.Conn, user string) {
 	for i, service := range []string{"blocks", "meta"} {
 		victim := g.as(t, service).NATS()
 		_, err := victim.ChanSubscribe(orders[i], ordered)
-		must(t, err)
-		must(t, victim.Flush())
+		require.NoError(t, err)
+		require.NoError(t, victim.Flush())
 	}
 	subject := map[string]string{
 		"meta": rpc.NodeSubject("meta", "scan", node), "blocks": rpc.NodeSubject("blocks", "get", node),
@@ -228,11 +229,11 @@ func byOwnRequests(t *testing.T, g *guarded, thief *rpc.Conn, user string) {
 	}
 	asked := make(chan *nats.Msg, len(replies))
 	_, err := nc.ChanSubscribe(subject, asked)
-	must(t, err)
+	require.NoError(t, err)
 	for _, reply := range replies {
-		must(t, nc.PublishRequest(subject, reply, []byte("x")))
+		require.NoError(t, nc.PublishRequest(subject, reply, []byte("x")))
 	}
-	must(t, nc.Flush())
+	require.NoError(t, nc.Flush())
 	if len(asked) != len(replies) {
 		t.Fatalf("%d requests arrived of %d", len(asked), len(replies))
 	}
@@ -253,31 +254,31 @@ func TestAKnownClusterIsNotMadeAnew(t *testing.T) {
 	dir := t.TempDir()
 	old := newGuarded(t)
 	store, err := control.OpenStore(t.Context(), old.as(t, "control").NATS(), control.StoreOptions{})
-	must(t, err)
+	require.NoError(t, err)
 	_, rev, err := store.CreateCluster(t.Context(), catalog.Cluster{ID: "x", Region: "old", ReplicationFactor: 1, PartitionBits: 3})
-	must(t, err)
+	require.NoError(t, err)
 	before := follow(t, old)
-	must(t, before.WaitRevision(t.Context(), rev))
+	require.NoError(t, before.WaitRevision(t.Context(), rev))
 	export := filepath.Join(dir, process.ControlCopy)
-	must(t, before.Export(export))
+	require.NoError(t, before.Export(export))
 
 	environ := g.environ("admin", "z1", "HANGAR_NATS_CONTROL_USER=control", "HANGAR_NATS_CONTROL_PASSWORD_FILE="+g.file("admin/control.password"),
 		"HANGAR_NATS_CONTROL_INBOX=_INBOX_control", "HANGAR_ADMIN_ADDR=127.0.0.1:0", "HANGAR_ADMIN_TOKEN_FILE="+g.file("admin/admin.token"), "HANGAR_DATA_DIR="+dir)
 	var c admin.ProcessConfig
-	must(t, config.Parse(&c, environ))
+	require.NoError(t, config.Parse(&c, environ))
 	if err := admin.RunProcess(t.Context(), c, "v1.2.3"); err == nil || !strings.Contains(err.Error(), "hangar control restore") {
 		t.Fatalf("it began without what it knew: %v", err)
 	}
 	anew, err := control.OpenStore(t.Context(), g.as(t, "control").NATS(), control.StoreOptions{})
-	must(t, err)
+	require.NoError(t, err)
 	if err := admin.RunProcess(t.Context(), c, "v1.2.3"); err == nil || !strings.Contains(err.Error(), "hangar control restore") {
 		t.Fatalf("it began with an empty stream: %v", err)
 	}
 	f, err := os.Open(export)
-	must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
 	_, err = anew.Restore(t.Context(), f, false)
-	must(t, err)
+	require.NoError(t, err)
 	launch(t, environ, admin.RunProcess)
 	after := follow(t, g)
 	if id := after.View().Cluster.ID; id != "x" {
@@ -288,7 +289,7 @@ func TestAKnownClusterIsNotMadeAnew(t *testing.T) {
 // TestUsersOfAnEarlierVersionAreRefused before any process fails at them.
 func TestUsersOfAnEarlierVersionAreRefused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users.conf")
-	must(t, os.WriteFile(file, []byte("# Who may say what: the users of Hangar and their permissions. Include this file\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("# Who may say what: the users of Hangar and their permissions. Include this file\n"), 0o600))
 	if err := (&brokerConfig{Users: file}).checkUsers(); err == nil || !strings.Contains(err.Error(), "hangar init secrets") {
 		t.Errorf("taken: %v", err)
 	}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // newDeployment reserves a directory and ports for a cluster, and deletes the cluster when the test
@@ -68,8 +70,8 @@ func (d *deployment) composeArgs(args []string) (name string, all []string) {
 func (d *deployment) connect() {
 	d.t.Helper()
 	b, err := os.ReadFile(filepath.Join(d.secrets, "credentials.json"))
-	must(d.t, err)
-	must(d.t, json.Unmarshal(b, &d.access))
+	require.NoError(d.t, err)
+	require.NoError(d.t, json.Unmarshal(b, &d.access))
 	d.client()
 }
 

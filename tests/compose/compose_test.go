@@ -29,6 +29,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -48,15 +49,8 @@ type deployment struct {
 func freePort(t *testing.T) string {
 	t.Helper()
 	_, port, err := net.SplitHostPort(harness.FreeAddr(t))
-	must(t, err)
+	require.NoError(t, err)
 	return port
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // start runs make up in a new checkout. environ adds to its environment.
@@ -72,7 +66,7 @@ func start(t *testing.T, environ ...string) *deployment {
 // client makes a client that repeats what may be repeated.
 func (d *deployment) client() {
 	pem, err := os.ReadFile(filepath.Join(d.secrets, "ca.crt"))
-	must(d.t, err)
+	require.NoError(d.t, err)
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(pem)
 	h := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}}
@@ -115,7 +109,7 @@ func (d *deployment) command(name string, args ...string) (string, error) {
 func (d *deployment) run(name string, args ...string) string {
 	d.t.Helper()
 	out, err := d.command(name, args...)
-	must(d.t, err)
+	require.NoError(d.t, err)
 	return out
 }
 
@@ -161,7 +155,7 @@ func TestDeployment(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	content := make([]byte, 9<<20)
 	_, _ = rand.Read(content) // never fails
-	must(t, os.WriteFile(file, content, 0o600))
+	require.NoError(t, os.WriteFile(file, content, 0o600))
 	d.aws("mb", "s3://first")
 	d.roundTrip(file, content, "before")
 
@@ -205,7 +199,7 @@ func (d *deployment) roundTrip(file string, content []byte, key string) {
 	back := file + ".back"
 	d.aws("cp", "--quiet", "s3://first/"+key, back)
 	got, err := os.ReadFile(back)
-	must(d.t, err)
+	require.NoError(d.t, err)
 	if !bytes.Equal(got, content) {
 		d.t.Errorf("%s came back different", key)
 	}
@@ -228,7 +222,7 @@ func (d *deployment) allServe(t *testing.T, n int) {
 		}
 		for range 20 {
 			_, err := d.sdk.HeadObject(ctx, &s3.HeadObjectInput{Bucket: aws.String("first"), Key: aws.String("before")})
-			must(t, err)
+			require.NoError(t, err)
 		}
 		var still []string
 		for _, id := range idle {
@@ -324,10 +318,10 @@ func (d *deployment) logs(t *testing.T) {
 	}
 	secret := map[string]string{"secret key": d.access.SecretKey, "admin token": d.access.AdminToken}
 	files, err := glob.In(d.secrets, "*", "*")
-	must(t, err)
+	require.NoError(t, err)
 	for _, f := range files {
 		b, err := os.ReadFile(f)
-		must(t, err)
+		require.NoError(t, err)
 		switch ext := filepath.Ext(f); {
 		case ext == ".password" || ext == ".secret" || ext == ".token":
 			secret[f] = strings.TrimSpace(string(b))

@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -167,7 +168,7 @@ func TestJoinTheDeployment(t *testing.T) {
 	const program = root + "/bin/hangar"
 	hangar := func(args ...string) []string { return append(args, "--data", d.secrets) }
 	_, err := d.sdk.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(harness.Bucket)})
-	must(t, err)
+	require.NoError(t, err)
 	before := storePhoto(t, d.sdk, "before")
 
 	line := strings.Fields(d.run(program, hangar("invite", "--address", "balancer:3901")...))[1:]

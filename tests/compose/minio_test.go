@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -102,9 +103,9 @@ func TestMinIOFiles(t *testing.T) {
 	for _, f := range minioFiles {
 		t.Run(f.file, func(t *testing.T) {
 			folder := t.TempDir()
-			must(t, os.WriteFile(filepath.Join(folder, "user"), []byte(f.user+"\n"), 0o600))
-			must(t, os.WriteFile(filepath.Join(folder, "password"), []byte(f.password), 0o600))
-			must(t, os.MkdirAll(filepath.Join(folder, "store", "uploads"), 0o700))
+			require.NoError(t, os.WriteFile(filepath.Join(folder, "user"), []byte(f.user+"\n"), 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(folder, "password"), []byte(f.password), 0o600))
+			require.NoError(t, os.MkdirAll(filepath.Join(folder, "store", "uploads"), 0o700))
 			p := newMinIOProject(t, f.file, "MC_IMAGE="+client, "FOLDER="+folder)
 			p.up(server)
 			c := p.client(f.user, f.password)
@@ -138,12 +139,12 @@ func takeOverVolume(t *testing.T, server, client string) {
 		for _, id := range []string{"admin", "app", "worker"} {
 			c := p.client(id, id+"-secret")
 			list, err := c.ListObjectVersions(t.Context(), &s3.ListObjectVersionsInput{Bucket: aws.String("uploads")})
-			must(t, err)
+			require.NoError(t, err)
 			for _, v := range list.Versions {
 				o, err := c.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String("uploads"), Key: v.Key, VersionId: v.VersionId})
-				must(t, err)
+				require.NoError(t, err)
 				content, err := io.ReadAll(o.Body)
-				must(t, errors.Join(err, o.Body.Close()))
+				require.NoError(t, errors.Join(err, o.Body.Close()))
 				all += fmt.Sprintln(id, *v.Key, *v.VersionId, *v.ETag, string(content))
 			}
 		}
@@ -185,26 +186,26 @@ func awaitSettled(d *deployment, container, server string) {
 func peerImage(t *testing.T, server, command, entrypoint string) string {
 	t.Helper()
 	path, err := exec.LookPath(command)
-	must(t, err)
+	require.NoError(t, err)
 	folder := t.TempDir()
 	files := map[string]string{"/usr/bin/" + command: path}
 	program, err := elf.Open(path)
-	must(t, err)
+	require.NoError(t, err)
 	defer program.Close()
 	if section := program.Section(".interp"); section != nil { // conda-forge's builds need the dynamic loader, although they load no library
 		name, err := section.Data()
-		must(t, err)
+		require.NoError(t, err)
 		loader := strings.TrimRight(string(name), "\x00")
 		files[loader] = loader
 	}
 	for to, from := range files {
 		content, err := os.ReadFile(from)
-		must(t, err)
+		require.NoError(t, err)
 		to = filepath.Join(folder, "root", to)
-		must(t, os.MkdirAll(filepath.Dir(to), 0o755))
-		must(t, os.WriteFile(to, content, 0o700))
+		require.NoError(t, os.MkdirAll(filepath.Dir(to), 0o755))
+		require.NoError(t, os.WriteFile(to, content, 0o700))
 	}
-	must(t, os.WriteFile(filepath.Join(folder, "Dockerfile"), fmt.Appendf(nil, `FROM %s
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "Dockerfile"), fmt.Appendf(nil, `FROM %s
 RUN rm /usr/bin/%s
 COPY root /
 ENTRYPOINT [%q]

@@ -24,6 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 )
 
 // watchers are what `make up OBSERVE=yes` starts, but for Grafana, which cannot be
@@ -85,7 +86,7 @@ func watch(t *testing.T) *observed {
 func (d *deployment) image(service, binary, dockerfile string) {
 	d.t.Helper()
 	b, err := os.ReadFile(root + "/deploy/compose/compose.yaml")
-	must(d.t, err)
+	require.NoError(d.t, err)
 	m := regexp.MustCompile(`(?m)^  ` + service + ":\n(?:    .*\n)*?    image: (.*)$").FindSubmatch(b)
 	if m == nil {
 		d.t.Fatalf("compose.yaml names no image of %s", service)
@@ -99,8 +100,8 @@ func (d *deployment) image(service, binary, dockerfile string) {
 		d.t.Skipf("there is no image %s, and %s does not say where the program is: see make observe-test", name, binary)
 	}
 	dir := d.t.TempDir()
-	must(d.t, os.Mkdir(filepath.Join(dir, "empty"), 0o755))
-	must(d.t, os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(dockerfile), 0o600))
+	require.NoError(d.t, os.Mkdir(filepath.Join(dir, "empty"), 0o755))
+	require.NoError(d.t, os.WriteFile(filepath.Join(dir, "Dockerfile"), []byte(dockerfile), 0o600))
 	d.run("cp", path, filepath.Join(dir, "program"))
 	d.run("docker", "build", "-q", "-t", name, dir)
 	d.t.Cleanup(func() { d.t.Log(d.command("docker", "rmi", "--force", name)) })
@@ -144,7 +145,7 @@ func TestObserved(t *testing.T) {
 		d.await(t, 5*time.Minute, func() string { return strings.Join(d.emptyPanels(t), "\n") })
 	})
 	t.Run("added nodes are scraped until they are removed", func(t *testing.T) {
-		must(t, os.WriteFile(d.file("compose.override.yaml"), []byte("services: {grafana: {scale: 0, image: 'hangar-cluster:test'}}"), 0o600))
+		require.NoError(t, os.WriteFile(d.file("compose.override.yaml"), []byte("services: {grafana: {scale: 0, image: 'hangar-cluster:test'}}"), 0o600))
 		for _, d.blockNodes = range []int{4, 3} {
 			d.makeUp("OBSERVE=yes", fmt.Sprint("BLOCKS=", d.blockNodes))
 			d.await(t, 2*time.Minute, d.scraped)
@@ -251,7 +252,7 @@ func (d *observed) alerts(t *testing.T) map[string]string {
 			}
 		}
 	}
-	must(t, d.get(d.prometheus+"/api/v1/rules", &out))
+	require.NoError(t, d.get(d.prometheus+"/api/v1/rules", &out))
 	all := map[string]string{}
 	for _, g := range out.Data.Groups {
 		for _, r := range g.Rules {
@@ -414,11 +415,11 @@ var quiet = []string{
 func (d *observed) emptyPanels(t *testing.T) (empty []string) {
 	t.Helper()
 	files, err := glob.In(root, "deploy/observability/dashboards/*.json")
-	must(t, err)
+	require.NoError(t, err)
 	n := 0
 	for _, file := range files {
 		b, err := os.ReadFile(file)
-		must(t, err)
+		require.NoError(t, err)
 		var board struct {
 			Title  string
 			Panels []struct {
@@ -426,7 +427,7 @@ func (d *observed) emptyPanels(t *testing.T) (empty []string) {
 				Targets []struct{ Expr string }
 			}
 		}
-		must(t, json.Unmarshal(b, &board))
+		require.NoError(t, json.Unmarshal(b, &board))
 		for _, panel := range board.Panels {
 			for _, target := range panel.Targets {
 				n++
@@ -452,7 +453,7 @@ func (d *observed) shows(t *testing.T, expr string) bool {
 		}
 	}
 	q := url.Values{"query": {expr}, "start": {fmt.Sprint(d.began.Unix())}, "end": {fmt.Sprint(time.Now().Unix())}, "step": {"15"}}
-	must(t, d.get(d.prometheus+"/api/v1/query_range?"+q.Encode(), &out))
+	require.NoError(t, d.get(d.prometheus+"/api/v1/query_range?"+q.Encode(), &out))
 	if out.Status != "success" {
 		t.Fatalf("%s: %s", expr, out.Error)
 	}

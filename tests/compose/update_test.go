@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/features"
 	"hangar.example/hangar.git/tests/harness"
@@ -75,7 +76,7 @@ func useObject(ctx context.Context, client *s3.Client, size int) error {
 // seed stores an object, and returns a function that checks it.
 func (d *deployment) seed() (check func()) {
 	_, err := d.sdk.CreateBucket(d.t.Context(), &s3.CreateBucketInput{Bucket: aws.String(harness.Bucket)})
-	must(d.t, err)
+	require.NoError(d.t, err)
 	photo := storePhoto(d.t, d.sdk, "seed")
 	return func() { photo.check(d.t, d.sdk) }
 }
@@ -83,7 +84,7 @@ func (d *deployment) seed() (check func()) {
 // newRootKey writes a key that the containers' user can read.
 func (d *deployment) newRootKey(path string) string {
 	d.run(root+"/bin/hangar", "seal", "key", "new", path)
-	must(d.t, os.Chmod(path, 0o644))
+	require.NoError(d.t, os.Chmod(path, 0o644))
 	return path
 }
 
@@ -116,7 +117,7 @@ func TestDeploymentReconfiguration(t *testing.T) {
 		t.Errorf("make up replaced containers although nothing changed: %s", out)
 	}
 	out, err := d.sdk.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: new("secret"), Body: strings.NewReader("text")})
-	must(t, err)
+	require.NoError(t, err)
 	if out.ServerSideEncryption == "" {
 		t.Error("objects are stored in plaintext")
 	}
@@ -132,7 +133,7 @@ func TestDeploymentReconfiguration(t *testing.T) {
 func (d *deployment) renewCertificates() {
 	serial := func() string {
 		conn, err := tls.Dial("tcp", strings.TrimPrefix(d.access.S3Endpoint, "https://"), &tls.Config{InsecureSkipVerify: true})
-		must(d.t, err)
+		require.NoError(d.t, err)
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}
@@ -151,7 +152,7 @@ func TestDeploymentBalancerChecksumIsCurrent(t *testing.T) {
 	d := &deployment{t: t, dir: root}
 	sum := strings.Fields(d.run("sh", "-c", `cat "$0" "$1" | cksum`, d.file("haproxy.cfg"), d.file("haproxy.sh")))[0]
 	file, err := os.ReadFile(d.file("compose.yaml"))
-	must(t, err)
+	require.NoError(t, err)
 	if want := "${HANGAR_BALANCER_FILES:-" + sum + "}"; !bytes.Contains(file, []byte(want)) {
 		t.Errorf("the balancer's label in compose.yaml must be %s", want)
 	}
@@ -177,7 +178,7 @@ func TestDeploymentScaling(t *testing.T) {
 func (d *deployment) checkSize(want map[string]int) {
 	d.t.Helper()
 	var layout adminv2.ClusterLayout
-	must(d.t, json.Unmarshal([]byte(d.hangar("layout", "show", "--json")), &layout))
+	require.NoError(d.t, json.Unmarshal([]byte(d.hangar("layout", "show", "--json")), &layout))
 	storing := map[string]int{}
 	for _, role := range layout.Roles {
 		storing[role.Service] += min(role.StoredPartitions, 1)
@@ -234,8 +235,8 @@ func TestDeploymentFeatures(t *testing.T) {
 		settings += fmt.Sprintf("HANGAR_UID=%d\n", os.Getuid())
 	}
 	override := fmt.Sprintf("services: {admin-1: &admin {environment: {HANGAR_EVENT_TARGETS: %q}}, admin-2: *admin}", features.EventTargets(receiver.Addr))
-	must(t, os.WriteFile(d.file(".env"), []byte(settings), 0o600))
-	must(t, os.WriteFile(d.file("compose.override.yaml"), []byte(override), 0o600))
+	require.NoError(t, os.WriteFile(d.file(".env"), []byte(settings), 0o600))
+	require.NoError(t, os.WriteFile(d.file("compose.override.yaml"), []byte(override), 0o600))
 	d.newRootKey(d.file("secrets/shared/root.key"))
 
 	d.compose("up", "-d", "--build")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -22,7 +23,7 @@ func (r *behind) items(endpoint, bucket, key, secret string) *k2v.Client {
 	r.t.Helper()
 	c, err := k2v.New(k2v.Options{Endpoint: endpoint, Region: harness.Region, Bucket: bucket, AccessKeyID: key, SecretAccessKey: secret,
 		Attempts: 1})
-	r.must(err)
+	require.NoError(r.t, err)
 	return c
 }
 
@@ -37,11 +38,11 @@ func (r *behind) prepareItems() {
 	r.t.Helper()
 	c := r.items(r.k2v, harness.Bucket, r.revoked.ID, r.revoked.Secret)
 	for _, partition := range []string{readPartition, sweptPartition} {
-		r.must(c.InsertItem(r.ctx, partition, "before", k2v.Unseen, []byte("before")))
+		require.NoError(r.t, c.InsertItem(r.ctx, partition, "before", k2v.Unseen, []byte("before")))
 	}
-	r.must(c.InsertItem(r.ctx, readPartition, waited, k2v.Unseen, []byte("before")))
+	require.NoError(r.t, c.InsertItem(r.ctx, readPartition, waited, k2v.Unseen, []byte("before")))
 	seen, err := c.ReadItem(r.ctx, readPartition, waited)
-	r.must(err)
+	require.NoError(r.t, err)
 	r.polled = make(chan error, 1)
 	go func() {
 		_, _, err := c.PollItem(r.ctx, readPartition, waited, seen.Token, 2*time.Minute)

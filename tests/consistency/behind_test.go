@@ -21,6 +21,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/natsproxy"
 )
@@ -94,12 +95,12 @@ func newBehind(t *testing.T, bin string, env []string) *behind {
 	r.admin("CreateBucket", map[string]any{"globalAlias": doomed}, nil)
 	r.allow(doomed, harness.AccessKey)
 	r.allow(harness.Bucket, r.revoked.ID)
-	r.must(put1(r.ctx, r.client(r.s3, r.revoked.ID, r.revoked.Secret), harness.Bucket, "before"))
+	require.NoError(r.t, put1(r.ctx, r.client(r.s3, r.revoked.ID, r.revoked.Secret), harness.Bucket, "before"))
 	r.prepareItems()
-	r.must(put1(r.ctx, r.client(r.s3, harness.AccessKey, harness.SecretKey), doomed, "before"))
+	require.NoError(r.t, put1(r.ctx, r.client(r.s3, harness.AccessKey, harness.SecretKey), doomed, "before"))
 	_, err := r.client(r.s3, harness.AccessKey, harness.SecretKey).DeleteObject(r.ctx, &s3.DeleteObjectInput{
 		Bucket: aws.String(doomed), Key: aws.String("before")})
-	r.must(err)
+	require.NoError(r.t, err)
 	return r
 }
 
@@ -120,32 +121,25 @@ func (r *behind) id(bucket string) string {
 	return info.ID
 }
 
-func (r *behind) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}
-
 // call does one request to the Admin API and reports whether what it changed is
 // applied.
 func (r *behind) call(method, path string, in, out any) (applied bool) {
 	r.t.Helper()
 	b, err := json.Marshal(in)
-	r.must(err)
+	require.NoError(r.t, err)
 	req, err := http.NewRequestWithContext(r.ctx, method, r.c.Admin+"/v2/"+path, bytes.NewReader(b))
-	r.must(err)
+	require.NoError(r.t, err)
 	req.Header.Set("Authorization", "Bearer "+harness.AdminToken)
 	resp, err := http.DefaultClient.Do(req)
-	r.must(err)
+	require.NoError(r.t, err)
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
-	r.must(err)
+	require.NoError(r.t, err)
 	if resp.StatusCode/100 != 2 {
 		r.t.Fatalf("%s: %s: %s", path, resp.Status, answer)
 	}
 	if out != nil {
-		r.must(json.Unmarshal(answer, out))
+		require.NoError(r.t, json.Unmarshal(answer, out))
 	}
 	return resp.Header.Get("X-Hangar-Barrier") == ""
 }
@@ -177,7 +171,7 @@ func (r *behind) changeAccess() {
 	r.proxy.Hold(natsproxy.Changed, natsproxy.Read, natsproxy.Presence)
 	// As long as the gateway counts as one that is there, no change is applied.
 	for !r.admin("CreateKey", map[string]any{"name": "of no use"}, nil) {
-		r.must(r.ctx.Err())
+		require.NoError(r.t, r.ctx.Err())
 	}
 	if !r.admin("DeleteKey?id="+r.revoked.ID, nil, nil) {
 		r.t.Fatal("the deletion of the key is not applied")
@@ -259,7 +253,7 @@ func (r *behind) catchUp() {
 	valid := r.client(r.s3, harness.AccessKey, harness.SecretKey)
 	still := make(chan error, 1)
 	go func() { still <- put1(r.ctx, valid, harness.Bucket, "still allowed") }()
-	r.must(r.proxy.Release())
+	require.NoError(r.t, r.proxy.Release())
 	for name := range answers {
 		want := "InvalidAccessKeyId"
 		if strings.Contains(name, "bucket") {
@@ -276,7 +270,7 @@ func (r *behind) catchUp() {
 	r.itemsAsBefore()
 	out, err := r.client(r.c.S3[0], harness.AccessKey, harness.SecretKey).ListObjectsV2(r.ctx, &s3.ListObjectsV2Input{
 		Bucket: aws.String(harness.Bucket)})
-	r.must(err)
+	require.NoError(r.t, err)
 	var names []string
 	for _, o := range out.Contents {
 		names = append(names, *o.Key)

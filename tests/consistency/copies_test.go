@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness"
@@ -135,19 +136,19 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 	var leave []fleet.Role
 	for _, name := range []string{"meta-2", "blocks-2"} {
 		id, err := d.member(name).NodeID()
-		d.must(err)
+		require.NoError(d.t, err)
 		leave = append(leave, fleet.Role{ID: id, Remove: true})
-		d.must(c.Remove(name))
+		require.NoError(d.t, c.Remove(name))
 	}
-	d.must(c.Layouts().Copies(ctx, 1))
-	d.must(c.Layouts().Apply(ctx, leave))
+	require.NoError(d.t, c.Layouts().Copies(ctx, 1))
+	require.NoError(d.t, c.Layouts().Apply(ctx, leave))
 	for down := false; !down; time.Sleep(50 * time.Millisecond) { // until the cluster sees both nodes as down
-		d.must(c.Layouts().Skip(ctx))
+		require.NoError(d.t, c.Layouts().Skip(ctx))
 		l, err := c.Layouts().Get(ctx)
-		d.must(err)
+		require.NoError(d.t, err)
 		down = len(l.Skipped()) == 2 || !l.Changing()
 	}
-	d.must(c.Layouts().AwaitStable(ctx))
+	require.NoError(d.t, c.Layouts().AwaitStable(ctx))
 	check := func(when string) {
 		t.Helper()
 		for _, i := range objects {
@@ -160,14 +161,14 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 	var join []fleet.Role
 	for _, service := range []string{fleet.Meta, fleet.Blocks} {
 		name := service + "-3"
-		d.must(c.Add(name, service, zoneName(2)))
-		d.must(c.AwaitHealthy(ctx, name))
+		require.NoError(d.t, c.Add(name, service, zoneName(2)))
+		require.NoError(d.t, c.AwaitHealthy(ctx, name))
 		id, err := d.member(name).NodeID()
-		d.must(err)
+		require.NoError(d.t, err)
 		join = append(join, fleet.Role{ID: id, Zone: zoneName(2), Capacity: fleet.Capacity})
 	}
-	d.must(c.Layouts().Copies(ctx, 2))
-	d.must(c.Layouts().Apply(ctx, join))
-	d.must(c.Layouts().AwaitStable(ctx))
+	require.NoError(d.t, c.Layouts().Copies(ctx, 2))
+	require.NoError(d.t, c.Layouts().Apply(ctx, join))
+	require.NoError(d.t, c.Layouts().AwaitStable(ctx))
 	check("with another one")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
@@ -40,15 +41,15 @@ func TestDriverDies(t *testing.T) {
 	sleepers := []string{"meta-1", "meta-2"}
 	roles := d.swap(fleet.Meta)
 	for _, name := range sleepers {
-		d.must(c.Signal(name, child.Pause))
+		require.NoError(d.t, c.Signal(name, child.Pause))
 	}
-	d.must(c.Layouts().Apply(ctx, roles))
+	require.NoError(d.t, c.Layouts().Apply(ctx, roles))
 	if phase := d.phase(fleet.Meta); phase != "fencing" {
 		t.Fatalf("the change is in the phase %q although most metadata nodes sleep", phase)
 	}
-	d.must(c.Kill("admin-1"))
+	require.NoError(d.t, c.Kill("admin-1"))
 	for _, name := range sleepers {
-		d.must(c.Signal(name, child.Resume))
+		require.NoError(d.t, c.Signal(name, child.Resume))
 	}
 	d.recover("fencing")
 
@@ -56,10 +57,10 @@ func TestDriverDies(t *testing.T) {
 	for i := range rounds {
 		service := []string{fleet.Meta, fleet.Blocks}[i%2]
 		roles := d.swap(service)
-		d.must(c.Layouts().Apply(ctx, roles))
+		require.NoError(d.t, c.Layouts().Apply(ctx, roles))
 		time.Sleep(time.Duration(rng.Int64N(int64(400 * time.Millisecond)))) // the moment of the kill is what is drawn
 		phase := d.phase(service)
-		d.must(c.Kill("admin-1"))
+		require.NoError(d.t, c.Kill("admin-1"))
 		d.recover(fmt.Sprintf("%s, %q", service, phase))
 	}
 }
@@ -87,12 +88,12 @@ func (d *driven) swap(service string) []fleet.Role {
 	d.added++
 	next, zone := fmt.Sprintf("%s-swapped-%d", service, d.added), d.member(old).Zone
 	d.last[service] = next
-	d.must(d.c.Add(next, service, zone))
-	d.must(d.c.AwaitHealthy(d.ctx, next))
+	require.NoError(d.t, d.c.Add(next, service, zone))
+	require.NoError(d.t, d.c.AwaitHealthy(d.ctx, next))
 	leaves, err := d.member(old).NodeID()
-	d.must(err)
+	require.NoError(d.t, err)
 	joins, err := d.member(next).NodeID()
-	d.must(err)
+	require.NoError(d.t, err)
 	return []fleet.Role{{ID: leaves, Remove: true}, {ID: joins, Zone: zone, Capacity: fleet.Capacity}}
 }
 
@@ -100,12 +101,12 @@ func (d *driven) swap(service string) []fleet.Role {
 func (d *driven) phase(service string) string {
 	d.t.Helper()
 	l, err := d.c.Layouts().Get(d.ctx)
-	d.must(err)
+	require.NoError(d.t, err)
 	var change struct {
 		Services []struct{ Service, Phase string }
 	}
 	if l.Changing() {
-		d.must(json.Unmarshal(l.Change, &change))
+		require.NoError(d.t, json.Unmarshal(l.Change, &change))
 	}
 	for _, s := range change.Services {
 		if s.Service == service {
@@ -119,9 +120,9 @@ func (d *driven) phase(service string) string {
 // nothing is missing through any gateway.
 func (d *driven) recover(when string) {
 	d.t.Helper()
-	d.must(d.c.Start("admin-1"))
-	d.must(d.c.AwaitHealthy(d.ctx, "admin-1"))
-	d.must(d.c.Layouts().AwaitStable(d.ctx))
+	require.NoError(d.t, d.c.Start("admin-1"))
+	require.NoError(d.t, d.c.AwaitHealthy(d.ctx, "admin-1"))
+	require.NoError(d.t, d.c.Layouts().AwaitStable(d.ctx))
 	for _, gateway := range []string{"gateway-1", "gateway-2"} {
 		client := d.client(gateway)
 		for _, i := range d.objects {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
@@ -85,12 +86,12 @@ func fence(t *testing.T, bin string, env []string) (lost int) {
 	put(ctx, awake, fenced, func(i int) workload.Object { return early(i, 1) })
 	put(ctx, awake, filler, func(i int) workload.Object { return workload.NewObject(fmt.Sprintf("z-%d", i), 1, i, 200) })
 	roles := r.replacement()
-	r.must(c.Signal("gateway-2", child.Pause))
-	r.must(c.Layouts().Apply(ctx, roles))
+	require.NoError(r.t, c.Signal("gateway-2", child.Pause))
+	require.NoError(r.t, c.Layouts().Apply(ctx, roles))
 	r.awaitCopied(copied)
 	// The driver goes first: it would have others begin the copying anew.
 	for _, name := range []string{"admin-1", "meta-4", "meta-5"} {
-		r.must(c.Kill(name))
+		require.NoError(r.t, c.Kill(name))
 	}
 	acked, sent := make(chan []int), make(chan struct{}, fenced)
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) {
@@ -109,15 +110,15 @@ func fence(t *testing.T, bin string, env []string) (lost int) {
 			t.Fatal(ctx.Err())
 		}
 	}
-	r.must(c.Signal("gateway-2", child.Resume))
+	require.NoError(r.t, c.Signal("gateway-2", child.Resume))
 	written := <-acked
-	r.must(c.Kill("meta-1"))
+	require.NoError(r.t, c.Kill("meta-1"))
 	for _, name := range []string{"meta-4", "meta-5"} {
-		r.must(c.Start(name))
-		r.must(c.AwaitHealthy(ctx, name))
+		require.NoError(r.t, c.Start(name))
+		require.NoError(r.t, c.AwaitHealthy(ctx, name))
 	}
-	r.must(c.Start("admin-1"))
-	r.must(c.Layouts().AwaitStable(ctx))
+	require.NoError(r.t, c.Start("admin-1"))
+	require.NoError(r.t, c.Layouts().AwaitStable(ctx))
 	for _, i := range written {
 		if err := awake.ReadBack(ctx, early(i, 2)); err != nil {
 			lost++
@@ -154,13 +155,6 @@ func put(ctx context.Context, c *workload.Client, n int, object func(int) worklo
 	return acked
 }
 
-func (r *fenceRun) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}
-
 func (r *fenceRun) member(name string) fleet.Member {
 	r.t.Helper()
 	for _, m := range r.c.Members() {
@@ -182,11 +176,11 @@ func (r *fenceRun) client(gateway string) *workload.Client {
 func (r *fenceRun) replacement() (roles []fleet.Role) {
 	for i, old := range []string{"meta-2", "meta-3"} {
 		next, zone := fmt.Sprintf("meta-%d", 4+i), r.member(old).Zone
-		r.must(r.c.Add(next, fleet.Meta, zone))
-		r.must(r.c.AwaitHealthy(r.ctx, next))
+		require.NoError(r.t, r.c.Add(next, fleet.Meta, zone))
+		require.NoError(r.t, r.c.AwaitHealthy(r.ctx, next))
 		for _, name := range []string{old, next} {
 			id, err := r.member(name).NodeID()
-			r.must(err)
+			require.NoError(r.t, err)
 			role := fleet.Role{ID: id, Zone: zone, Capacity: fleet.Capacity}
 			if name == old {
 				role = fleet.Role{ID: id, Remove: true}
@@ -205,7 +199,7 @@ func (r *fenceRun) awaitCopied(rows int64) {
 		if err == nil && l.Changing() {
 			err = json.Unmarshal(l.Change, &change)
 		}
-		r.must(err)
+		require.NoError(r.t, err)
 		if !l.Changing() {
 			r.t.Fatal("the change has ended already")
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
@@ -63,8 +64,8 @@ func (h *hung) besides(leader string) {
 	}
 	for _, service := range []string{fleet.Admin, fleet.Gateway} {
 		name := fmt.Sprintf("%s-%d", service, h.round+2)
-		h.must(h.c.Add(name, service, zone))
-		h.must(h.c.AwaitHealthy(h.ctx, name))
+		require.NoError(h.t, h.c.Add(name, service, zone))
+		require.NoError(h.t, h.c.AwaitHealthy(h.ctx, name))
 	}
 	for _, m := range h.c.Members() {
 		switch m.Service {
@@ -80,7 +81,7 @@ func (h *hung) besides(leader string) {
 func (h *hung) freeze() {
 	h.t.Helper()
 	leader, err := h.c.Leader(h.ctx)
-	h.must(err)
+	require.NoError(h.t, err)
 	h.besides(leader)
 	var guest struct {
 		ID     string `json:"accessKeyId"`
@@ -89,24 +90,24 @@ func (h *hung) freeze() {
 	h.change("a guest's key", "CreateKey", map[string]any{"name": "guest"}, &guest)
 	permit := map[string]any{"bucketId": h.bucket(), "accessKeyId": guest.ID, "permissions": map[string]bool{"read": true}}
 	h.change("the guest's permission", "AllowBucketKey", permit, nil)
-	h.must(put1(h.ctx, h.client(0, harness.AccessKey, harness.SecretKey), harness.Bucket, "seen"))
+	require.NoError(h.t, put1(h.ctx, h.client(0, harness.AccessKey, harness.SecretKey), harness.Bucket, "seen"))
 
 	stop := h.useData()
 	defer stop()
-	h.must(h.c.Signal(leader, child.Pause))
+	require.NoError(h.t, h.c.Signal(leader, child.Pause))
 	h.t.Logf("%s stands still", leader)
 	h.change("a key", "CreateKey", map[string]any{"name": "made meanwhile"}, nil)
 	h.change("a bucket", "CreateBucket", map[string]any{"globalAlias": fmt.Sprintf("made-meanwhile-%d", h.round)}, nil)
 	h.change("a permission", "AllowBucketKey", permit, nil)
 	h.deny(guest.ID, guest.Secret)
-	h.must(h.c.Signal(leader, child.Resume))
+	require.NoError(h.t, h.c.Signal(leader, child.Resume))
 }
 
 // change calls the Admin API, and fails the test if the call takes longer than hungLimit.
 func (h *hung) change(what, op string, in, out any) {
 	h.t.Helper()
 	began := time.Now()
-	h.must(harness.AdminCallWith(h.ctx, http.DefaultClient, h.admin, http.MethodPost, "/v2/"+op, in, out))
+	require.NoError(h.t, harness.AdminCallWith(h.ctx, http.DefaultClient, h.admin, http.MethodPost, "/v2/"+op, in, out))
 	took := time.Since(began)
 	h.t.Logf("%s: %.1f s", what, took.Seconds())
 	if took > hungLimit {
@@ -117,7 +118,7 @@ func (h *hung) change(what, op string, in, out any) {
 func (h *hung) bucket() string {
 	h.t.Helper()
 	var info struct{ ID string }
-	h.must(harness.AdminCallWith(h.ctx, http.DefaultClient, h.admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info))
+	require.NoError(h.t, harness.AdminCallWith(h.ctx, http.DefaultClient, h.admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info))
 	return info.ID
 }
 
@@ -134,14 +135,14 @@ func (h *hung) deny(id, secret string) {
 		if errors.As(err, &unknown) && unknown.ErrorCode() == "ServiceUnavailable" {
 			continue
 		}
-		h.must(err)
+		require.NoError(h.t, err)
 		break
 	}
 	h.t.Logf("a policy: %.1f s", time.Since(began).Seconds())
 	for i := range h.gateways {
 		out, err := h.client(i, id, secret).GetObject(h.ctx, &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("seen")})
 		if err == nil {
-			h.must(out.Body.Close())
+			require.NoError(h.t, out.Body.Close())
 			h.t.Errorf("gateway %d lets in whom the policy denies", i+1)
 			continue
 		}
@@ -169,11 +170,4 @@ func (h *hung) useData() (stop func()) {
 		clients = append(clients, h.client(g, harness.AccessKey, harness.SecretKey))
 	}
 	return useData(h.t, h.ctx, fmt.Sprintf("round-%d", h.round), clients)
-}
-
-func (h *hung) must(err error) {
-	h.t.Helper()
-	if err != nil {
-		h.t.Fatal(err)
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
@@ -46,18 +47,18 @@ func TestSplitPartitions(t *testing.T) {
 
 	// The first node of each service shares its zone with the fourth node. Doubling the first node's
 	// capacity also moves some of the new partitions between nodes.
-	d.must(c.Layouts().Split(ctx))
-	d.must(c.Layouts().Apply(ctx, []fleet.Role{d.sized("meta-1", 2), d.sized("blocks-1", 2)}))
-	d.must(c.Kill("meta-1"))
-	d.must(c.Start("meta-1"))
-	d.must(c.Layouts().AwaitStable(ctx))
-	d.must(c.Layouts().Apply(ctx, []fleet.Role{d.sized("meta-1", 1), d.sized("blocks-1", 1)}))
-	d.must(c.Layouts().AwaitStable(ctx))
+	require.NoError(d.t, c.Layouts().Split(ctx))
+	require.NoError(d.t, c.Layouts().Apply(ctx, []fleet.Role{d.sized("meta-1", 2), d.sized("blocks-1", 2)}))
+	require.NoError(d.t, c.Kill("meta-1"))
+	require.NoError(d.t, c.Start("meta-1"))
+	require.NoError(d.t, c.Layouts().AwaitStable(ctx))
+	require.NoError(d.t, c.Layouts().Apply(ctx, []fleet.Role{d.sized("meta-1", 1), d.sized("blocks-1", 1)}))
+	require.NoError(d.t, c.Layouts().AwaitStable(ctx))
 	stop()
 	writers.Wait()
 
 	var health struct{ Partitions int }
-	d.must(harness.AdminCall(d.member("admin-1").API, "GET", "/v2/GetClusterHealth", nil, &health))
+	require.NoError(d.t, harness.AdminCall(d.member("admin-1").API, "GET", "/v2/GetClusterHealth", nil, &health))
 	if health.Partitions != 4096 {
 		t.Errorf("there are %d partitions", health.Partitions)
 	}
@@ -74,7 +75,7 @@ func TestSplitPartitions(t *testing.T) {
 	}
 	readers.Wait()
 	var bucket struct{ Objects int64 }
-	d.must(harness.AdminCall(d.member("admin-1").API, "GET", "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket))
+	require.NoError(d.t, harness.AdminCall(d.member("admin-1").API, "GET", "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket))
 	written := int64(len(acked[0]) + len(acked[1]))
 	if bucket.Objects < written || bucket.Objects > tried.Load() {
 		t.Errorf("%d objects are counted, and %d of %d were acknowledged", bucket.Objects, written, tried.Load())
@@ -87,6 +88,6 @@ func (d *driven) sized(name string, times int64) fleet.Role {
 	d.t.Helper()
 	m := d.member(name)
 	id, err := m.NodeID()
-	d.must(err)
+	require.NoError(d.t, err)
 	return fleet.Role{ID: id, Zone: m.Zone, Capacity: times * fleet.Capacity}
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 const desktopWidth, desktopHeight, phoneWidth, phoneHeight = 1280, 900, 375, 812
@@ -61,13 +63,6 @@ func Launch(t *testing.T, extra ...chromedp.ExecAllocatorOption) context.Context
 	return ctx
 }
 
-func (b *Browser) must(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-}
-
 // prelude is JavaScript that is in scope for every script. until() polls a function until its value
 // is truthy. top() returns the innermost dialog, or else the page. find() returns a visible control
 // by its label or text.
@@ -85,7 +80,7 @@ const prelude = `
 func (b *Browser) Eval(script string, args ...any) string {
 	b.t.Helper()
 	encoded, err := json.Marshal(args)
-	b.must(err)
+	require.NoError(b.t, err)
 	all := fmt.Sprintf("(async (args) => { %s\n%s })(%s).then((v) => String(v))", prelude, script, encoded)
 	got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](all, chromedp.EvalAwaitPromise))
 	if err != nil {
@@ -97,7 +92,7 @@ func (b *Browser) Eval(script string, args ...any) string {
 // SignIn opens the console of an admin endpoint, and signs in with a token.
 func (b *Browser) SignIn(admin, token string) {
 	b.t.Helper()
-	b.must(chromedp.Do(b.ctx, chromedp.Navigate(admin+"/console/")))
+	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.Navigate(admin+"/console/")))
 	b.Eval(`const input = await until(() => document.querySelector('[name=token]')); input.value = args[0]; input.form.requestSubmit();`, token)
 	b.Shows("Signed in as")
 }
@@ -153,7 +148,7 @@ func (b *Browser) CheckLayout(name string) {
 
 func (b *Browser) resize(width, height int64, screenshot string) {
 	b.t.Helper()
-	b.must(chromedp.Do(b.ctx, chromedp.EmulateViewport(width, height)))
+	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, height)))
 	b.Eval(`await until(() => innerWidth === args[0]);`, width)
 	if dir := os.Getenv("HANGAR_SCREENSHOTS"); dir != "" {
 		capture := chromedp.FullScreenshot(100)
@@ -161,7 +156,7 @@ func (b *Browser) resize(width, height int64, screenshot string) {
 			capture = chromedp.CaptureScreenshot()
 		}
 		png, err := chromedp.Run(b.ctx, capture)
-		b.must(err)
-		b.must(os.WriteFile(filepath.Join(dir, screenshot+".png"), png, 0o600))
+		require.NoError(b.t, err)
+		require.NoError(b.t, os.WriteFile(filepath.Join(dir, screenshot+".png"), png, 0o600))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 const (
@@ -126,11 +128,11 @@ func (b *Browser) previews() {
 func (b *Browser) download(client *http.Client, url string) string {
 	b.t.Helper()
 	r, err := http.NewRequestWithContext(b.ctx, http.MethodGet, url, nil)
-	b.must(err)
+	require.NoError(b.t, err)
 	resp, err := client.Do(r)
-	b.must(err)
+	require.NoError(b.t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	b.must(err)
+	require.NoError(b.t, err)
 	return string(body)
 }

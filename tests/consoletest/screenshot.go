@@ -1,13 +1,17 @@
 package consoletest
 
-import "github.com/chromedp/chromedp"
+import (
+	"github.com/chromedp/chromedp"
+
+	"hangar.example/hangar.git/internal/require"
+)
 
 // Screenshot returns a PNG of the top of the page, in a window of the given size.
 func (b *Browser) Screenshot(width, height int64) []byte {
 	b.t.Helper()
-	b.must(chromedp.Do(b.ctx, chromedp.EmulateViewport(width, height)))
+	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, height)))
 	b.Eval(`await until(() => innerWidth === args[0]);`, width)
 	png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-	b.must(err)
+	require.NoError(b.t, err)
 	return png
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -107,7 +108,7 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 		c.t.Errorf("it serves old rows:\n%s", out)
 	}
 	for _, name := range nodes {
-		must(c.t, os.WriteFile(filepath.Join(c.dir, name, "rows", "age"), []byte("restored\n"), 0o600))
+		require.NoError(c.t, os.WriteFile(filepath.Join(c.dir, name, "rows", "age"), []byte("restored\n"), 0o600))
 	}
 	c.devCluster = startDev(c.t, c.dir)
 	delete(c.Objects, "since-100") // lost, as the operator has accepted
@@ -121,7 +122,7 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 
 // takeBack replaces a stopped process's data directory with its copy in c.yesterday.
 func (c *cluster) takeBack(name string) {
-	must(c.t, errors.Join(os.Rename(filepath.Join(c.dir, name), filepath.Join(c.yesterday, "lost-"+name)),
+	require.NoError(c.t, errors.Join(os.Rename(filepath.Join(c.dir, name), filepath.Join(c.yesterday, "lost-"+name)),
 		os.Rename(filepath.Join(c.yesterday, name), filepath.Join(c.dir, name))))
 }
 
@@ -163,7 +164,7 @@ func (c *cluster) lostRows() {
 		harness.Bin(c.t, "meta"))
 	before := c.layout()
 	c.restart(c.t, "meta-2", func() {
-		must(c.t, os.Rename(filepath.Join(c.dir, "meta-2", "rows"), filepath.Join(c.yesterday, "lost-rows")))
+		require.NoError(c.t, os.Rename(filepath.Join(c.dir, "meta-2", "rows"), filepath.Join(c.yesterday, "lost-rows")))
 	})
 	c.hold("a metadata node is away")
 	c.awaitPlace("meta-2", "has lost its rows", before)
@@ -181,7 +182,7 @@ func (c *cluster) tornCopy() {
 	log := filepath.Join(c.dir, "meta-3.log")
 	said := func() int {
 		b, err := os.ReadFile(log)
-		must(c.t, err)
+		require.NoError(c.t, err)
 		return strings.Count(string(b), words)
 	}
 	for try := range 10 {
@@ -234,7 +235,7 @@ func (c *cluster) awaitPlace(name, notices string, before layoutState) {
 // stopped.
 func (c *cluster) noControlState() {
 	c.p.Stop()
-	must(c.t, errors.Join(os.RemoveAll(filepath.Join(c.dir, "nats-1")), os.RemoveAll(filepath.Join(c.dir, "admin-1"))))
+	require.NoError(c.t, errors.Join(os.RemoveAll(filepath.Join(c.dir, "nats-1")), os.RemoveAll(filepath.Join(c.dir, "admin-1"))))
 	c.devCluster = startDev(c.t, c.dir)
 }
 
@@ -246,7 +247,7 @@ type layoutState struct {
 
 func (c *cluster) layout() (l layoutState) {
 	c.t.Helper()
-	must(c.t, harness.AdminCall(c.Admin, "GET", "/v2/GetClusterStatus", nil, &l))
+	require.NoError(c.t, harness.AdminCall(c.Admin, "GET", "/v2/GetClusterStatus", nil, &l))
 	return l
 }
 
@@ -303,8 +304,8 @@ func startDev(t *testing.T, dir string, args ...string) *devCluster {
 func (c *devCluster) load(t *testing.T) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(c.dir, "cluster.json"))
-	must(t, err)
-	must(t, json.Unmarshal(b, c))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(b, c))
 }
 
 // kill ends a process as kill -9 does. hangar dev restarts the process after devRestart.
@@ -313,7 +314,7 @@ func (c *devCluster) kill(t *testing.T, name string) (pid int) {
 	c.load(t)
 	for _, p := range c.Processes {
 		if p.Name == name {
-			must(t, child.Signal(p.PID, syscall.SIGKILL))
+			require.NoError(t, child.Signal(p.PID, syscall.SIGKILL))
 			return p.PID
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -40,7 +41,7 @@ func TestServerWithoutItsControlState(t *testing.T) {
 		what string
 		do   func()
 	}{
-		{"NATS' folder is gone", func() { must(t, os.RemoveAll(nats)) }},
+		{"NATS' folder is gone", func() { require.NoError(t, os.RemoveAll(nats)) }},
 		{"NATS' folder is of yesterday", func() { CopyFolder(t, yesterday, nats) }},
 		{"the stream is damaged", func() {
 			files, err := glob.In(nats, "jetstream", "*", "streams", "*", "msgs", "*.blk")
@@ -49,11 +50,11 @@ func TestServerWithoutItsControlState(t *testing.T) {
 			}
 			for _, file := range files {
 				b, err := os.ReadFile(file)
-				must(t, err)
+				require.NoError(t, err)
 				for i := len(b) / 3; i < len(b)/3+64; i++ {
 					b[i] ^= 0xff
 				}
-				must(t, os.WriteFile(file, b, 0o600))
+				require.NoError(t, os.WriteFile(file, b, 0o600))
 			}
 		}},
 	} {
@@ -66,19 +67,19 @@ func TestServerWithoutItsControlState(t *testing.T) {
 	// A single server has no other replica of its metadata, so the server must refuse to serve an old
 	// copy of the metadata.
 	today := filepath.Join(s.Dir, "today")
-	must(t, errors.Join(os.Rename(filepath.Join(s.Dir, "meta"), today), os.Rename(rows, filepath.Join(s.Dir, "meta"))))
+	require.NoError(t, errors.Join(os.Rename(filepath.Join(s.Dir, "meta"), today), os.Rename(rows, filepath.Join(s.Dir, "meta"))))
 	refusesToStart(t, s, "is an old copy")
-	must(t, errors.Join(os.RemoveAll(filepath.Join(s.Dir, "meta")), os.Rename(today, filepath.Join(s.Dir, "meta"))))
+	require.NoError(t, errors.Join(os.RemoveAll(filepath.Join(s.Dir, "meta")), os.Rename(today, filepath.Join(s.Dir, "meta"))))
 
 	// Without its export of the control state, the server cannot recover by itself.
 	away := filepath.Join(t.TempDir(), "copy")
-	must(t, os.Rename(copied, away))
+	require.NoError(t, os.Rename(copied, away))
 	for _, older := range olderCopies(t, copied) {
-		must(t, os.Remove(older))
+		require.NoError(t, os.Remove(older))
 	}
-	must(t, os.RemoveAll(nats))
+	require.NoError(t, os.RemoveAll(nats))
 	refusesToStart(t, s, "control restore")
-	must(t, os.RemoveAll(nats))
+	require.NoError(t, os.RemoveAll(nats))
 	p := harness.Run(t, nil, harness.Bin(t, "hangar"), "--data", s.Dir, "control", "restore", away)
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 0 {
 		t.Fatalf("restore: exit %d, %v\n%s", exit, err, p.Output())
@@ -98,10 +99,10 @@ func refusesToStart(t *testing.T, s *harness.Server, why string) {
 func olderCopies(t *testing.T, file string) []string {
 	t.Helper()
 	older, err := glob.In(filepath.Dir(file), filepath.Base(file)+".*")
-	must(t, err)
+	require.NoError(t, err)
 	for _, name := range older {
 		info, err := os.Stat(name)
-		must(t, err)
+		require.NoError(t, err)
 		if strings.HasSuffix(name, ".tmp") || info.Mode().Perm() != 0o600 {
 			t.Errorf("%s is left, mode %v", name, info.Mode())
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -26,17 +27,17 @@ func (f *facts) client() *s3.Client { return harness.SDK(f.s3()) }
 
 func (f *facts) put(key, body string) {
 	f.t.Helper()
-	must(f.t, f.Put(f.t.Context(), f.client(), key, body))
+	require.NoError(f.t, f.Put(f.t.Context(), f.client(), key, body))
 }
 
 func (f *facts) remove(key string) {
 	f.t.Helper()
-	must(f.t, f.Delete(f.t.Context(), f.client(), key))
+	require.NoError(f.t, f.Delete(f.t.Context(), f.client(), key))
 }
 
 func (f *facts) makeBucket(name string) {
 	f.t.Helper()
-	must(f.t, f.CreateBucket(f.t.Context(), f.client(), name))
+	require.NoError(f.t, f.CreateBucket(f.t.Context(), f.client(), name))
 }
 
 // makeKey creates an access key without permissions. Such a key can still call ListBuckets.
@@ -83,5 +84,5 @@ func ask(ctx context.Context, url string) (string, error) { return fetch(ctx, ht
 // poll retries f for up to a minute, and fails the test if f never succeeds.
 func poll(t *testing.T, f func() error) {
 	t.Helper()
-	must(t, Poll(time.Minute, f))
+	require.NoError(t, Poll(time.Minute, f))
 }

@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 )
 
 // CopyFolder replaces a folder by a copy of another folder. Sparse files, such as Badger's, stay
 // sparse.
 func CopyFolder(t testing.TB, from, to string) {
 	t.Helper()
-	must(t, os.RemoveAll(to))
+	require.NoError(t, os.RemoveAll(to))
 	if out, err := exec.CommandContext(t.Context(), "cp", "-a", from, to).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -37,7 +38,7 @@ func Glob(t testing.TB, dir string, patterns ...string) (paths []string) {
 func Remove(t testing.TB, dir string, patterns ...string) {
 	t.Helper()
 	for _, path := range Glob(t, dir, patterns...) {
-		must(t, os.RemoveAll(path))
+		require.NoError(t, os.RemoveAll(path))
 	}
 }
 
@@ -45,8 +46,8 @@ func Remove(t testing.TB, dir string, patterns ...string) {
 func Rewrite(t testing.TB, path string, change func([]byte) []byte) {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	must(t, err)
-	must(t, os.WriteFile(path, change(b), 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, change(b), 0o600))
 }
 
 // TearJournal erases the last records in the journal of a metadata node that was killed, as in a
@@ -71,7 +72,7 @@ func CorruptTable(t testing.TB, folder string) {
 func TruncateTable(t testing.TB, folder string) {
 	t.Helper()
 	path, size := largestTable(t, folder)
-	must(t, os.Truncate(path, size/2))
+	require.NoError(t, os.Truncate(path, size/2))
 }
 
 // CorruptContent finds the given text in the segment files of a folder, and overwrites 64 bytes at
@@ -80,7 +81,7 @@ func CorruptContent(t testing.TB, folder, piece string) {
 	t.Helper()
 	for _, path := range Glob(t, folder, "*.seg") {
 		b, err := os.ReadFile(path)
-		must(t, err)
+		require.NoError(t, err)
 		if at := bytes.Index(b, []byte(piece)); at >= 0 {
 			overwrite(t, path, int64(at))
 			return
@@ -113,15 +114,8 @@ func findTable(folder string) (largest string, size int64) {
 func overwrite(t testing.TB, path string, at int64) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	must(t, err)
+	require.NoError(t, err)
 	_, err = f.WriteAt([]byte(strings.Repeat("damaged!", 8)), at)
-	must(t, err)
-	must(t, f.Close())
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -32,7 +33,7 @@ func TestFolderOfAnotherStore(t *testing.T) {
 	// affect the next start.
 	for _, marked := range []bool{true, false, false} {
 		if !marked {
-			must(t, errors.Join(os.RemoveAll(filepath.Join(s.Dir, "meta", "rows", "owner")), os.RemoveAll(filepath.Join(s.Dir, "blocks", "index", "owner"))))
+			require.NoError(t, errors.Join(os.RemoveAll(filepath.Join(s.Dir, "meta", "rows", "owner")), os.RemoveAll(filepath.Join(s.Dir, "blocks", "index", "owner"))))
 		}
 		refusesAsNodes(t, c, s.Dir)
 	}
@@ -59,10 +60,10 @@ func TestFolderOfAnotherStore(t *testing.T) {
 	}
 	for _, service := range []string{"meta", "blocks"} {
 		own, away := filepath.Join(s.Dir, service), filepath.Join(t.TempDir(), service)
-		must(t, os.Rename(own, away))
+		require.NoError(t, os.Rename(own, away))
 		CopyFolder(t, filepath.Join(c.dir, service+"-1"), own)
 		refusesToStart(t, s, "holds the data of another store")
-		must(t, errors.Join(os.RemoveAll(own), os.Rename(away, own)))
+		require.NoError(t, errors.Join(os.RemoveAll(own), os.Rename(away, own)))
 	}
 	s.Restart()
 	f.hold("it had folders of a cluster")
@@ -108,7 +109,7 @@ func TestCopiedServer(t *testing.T) {
 	TearJournal(t, filepath.Join(s.Dir, "meta"))
 	age := filepath.Join(s.Dir, "meta", "rows", "age")
 	refusesToStart(t, s, "`echo restored > "+age+"`")
-	must(t, os.WriteFile(age, []byte("restored\n"), 0o600))
+	require.NoError(t, os.WriteFile(age, []byte("restored\n"), 0o600))
 	for range 2 {
 		s.Restart()
 		f.put("since", "y")
@@ -176,12 +177,12 @@ func TestStartedAsRoot(t *testing.T) {
 	}
 	const user = 12345
 	dir, err := os.MkdirTemp("/tmp", "hangar-owned")
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	program := filepath.Join(dir, "hangar") // readable by every user
 	data := filepath.Join(dir, "data")
 	b, err := os.ReadFile(harness.Bin(t, "hangar"))
-	must(t, errors.Join(err, os.Chmod(dir, 0o755), os.Mkdir(data, 0o700), os.Chown(data, user, user), os.WriteFile(program, b, 0o755)))
+	require.NoError(t, errors.Join(err, os.Chmod(dir, 0o755), os.Mkdir(data, 0o700), os.Chown(data, user, user), os.WriteFile(program, b, 0o755)))
 	admin := harness.FreeAddr(t)
 	run := func(uid uint32) *harness.Process {
 		cmd := exec.Command(program, "server", "--data", data)

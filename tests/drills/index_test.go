@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -27,7 +28,7 @@ func TestLostIndexOfBlocks(t *testing.T) {
 	}{
 		{"the log is gone", func() { Remove(t, index, "*.mem") }},
 		{"the index is an old one", func() { CopyFolder(t, old, index) }},
-		{"the index is gone", func() { must(t, os.RemoveAll(index)) }},
+		{"the index is gone", func() { require.NoError(t, os.RemoveAll(index)) }},
 	} {
 		f.some(d.what)
 		f.remove(d.what + "/2")
@@ -63,7 +64,7 @@ func TestLostIndexInACluster(t *testing.T) {
 		segments := filepath.Join(folder, "segments")
 		before := bytesIn(t, segments)
 		c.Signal(node.Name, syscall.SIGKILL)
-		must(t, os.RemoveAll(filepath.Join(folder, lost)))
+		require.NoError(t, os.RemoveAll(filepath.Join(folder, lost)))
 		f.some(lost)
 		f.hold("a node has lost " + lost)
 		await(t, "end of mending", func() bool {
@@ -84,7 +85,7 @@ func TestLostIndexInACluster(t *testing.T) {
 func bytesIn(t *testing.T, folder string) (n int64) {
 	t.Helper()
 	files, err := os.ReadDir(folder)
-	must(t, err)
+	require.NoError(t, err)
 	for _, file := range files {
 		if info, err := file.Info(); err == nil { // the file may have just been removed
 			n += info.Size()

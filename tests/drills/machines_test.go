@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -36,7 +37,7 @@ func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cl
 	signal := func(s syscall.Signal) {
 		for _, p := range c.Processes {
 			if slices.Contains(late, p.Name) {
-				must(t, child.Signal(p.PID, s))
+				require.NoError(t, child.Signal(p.PID, s))
 			}
 		}
 	}
@@ -80,7 +81,7 @@ var otherMachines = []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2
 func TestRunningAdminRestoresANewerCopy(t *testing.T) {
 	t.Parallel()
 	adminOfYesterday(t, otherMachines, func(c *cluster) {
-		c.restart(t, "nats-1", func() { must(t, os.RemoveAll(filepath.Join(c.dir, "nats-1", "jetstream"))) })
+		c.restart(t, "nats-1", func() { require.NoError(t, os.RemoveAll(filepath.Join(c.dir, "nats-1", "jetstream"))) })
 	})
 }
 
@@ -91,7 +92,7 @@ func TestLostMachines(t *testing.T) {
 	c := adminOfYesterday(t, nil)
 
 	for _, name := range []string{"meta-2", "meta-3", "blocks-2", "blocks-3"} {
-		c.restart(t, name, func() { must(t, os.RemoveAll(filepath.Join(c.dir, name))) })
+		c.restart(t, name, func() { require.NoError(t, os.RemoveAll(filepath.Join(c.dir, name))) })
 	}
 	c.await(t, "cannot serve")
 	if said := hangar(t, "--data", c.dir, "layout", "rescue", "--yes"); !strings.Contains(said, "hangar backup") {

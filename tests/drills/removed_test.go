@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -41,10 +42,10 @@ func TestFilesRemovedUnderAServer(t *testing.T) {
 	for _, pattern := range []string{"meta/bodies/*.seg", "blocks/segments/*.seg", "meta/rows/*", "blocks/index/*"} {
 		f.some(pattern)
 		files, err := glob.In(s.Dir, pattern)
-		must(t, err)
+		require.NoError(t, err)
 		for _, path := range files {
 			if filepath.Base(path) != "age" { // this file is recreated only after some seconds
-				must(t, os.Remove(path))
+				require.NoError(t, os.Remove(path))
 			}
 		}
 		f.some(pattern + " removed")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/consistency"
 	"hangar.example/hangar.git/tests/harness"
@@ -35,7 +36,7 @@ func TestMachinesRestoredToDifferentTimes(t *testing.T) {
 		Meta: 3, Blocks: 3, Gateways: 1, Bin: filepath.Dir(harness.Bin(t, "hangar")),
 		Env: map[string][]string{"meta": {"HANGAR_META_TOMBSTONE_GRACE=1s", "HANGAR_META_REPAIR_INTERVAL=1s"}},
 	})
-	must(t, err)
+	require.NoError(t, err)
 	m := &machines{t: t, Fleet: f, snapshots: t.TempDir()}
 	m.facts = &facts{t: t, s3: func() string { return m.member("gateway-1").API }, admin: func() string { return m.member("admin-1").API }}
 
@@ -45,11 +46,11 @@ func TestMachinesRestoredToDifferentTimes(t *testing.T) {
 	m.removeForGood("all")
 	m.awaitHeard("meta-1", "meta-2", "meta-3")
 	for _, x := range f.Members() {
-		must(t, f.Kill(x.Name))
+		require.NoError(t, f.Kill(x.Name))
 	}
 	m.restore(first...)
 	for _, x := range f.Members() { // NATS first, then admin, metadata, blocks and gateways
-		must(t, errors.Join(f.Start(x.Name), f.AwaitHealthy(t.Context(), x.Name)))
+		require.NoError(t, errors.Join(f.Start(x.Name), f.AwaitHealthy(t.Context(), x.Name)))
 	}
 	m.settle("all machines are restored", "meta-1")
 	if harness.IsLong() {
@@ -65,7 +66,7 @@ func (m *machines) oneMachine() {
 	m.removeForGood("one")
 	m.awaitHeard("meta-2", "meta-1", "meta-3")
 	m.restore("meta-2", "blocks-2")
-	must(m.t, errors.Join(m.Start("meta-2"), m.Start("blocks-2")))
+	require.NoError(m.t, errors.Join(m.Start("meta-2"), m.Start("blocks-2")))
 	m.settle("one machine is restored", "meta-2")
 }
 
@@ -81,7 +82,7 @@ func (m *machines) twoMachines() {
 	old := []string{"meta-1", "meta-2"}
 	m.restore(old...)
 	for _, name := range old {
-		must(m.t, m.Start(name))
+		require.NoError(m.t, m.Start(name))
 	}
 	poll(m.t, func() error {
 		if logs := m.Logs(); strings.Count(logs, "this node refuses to serve its outdated rows") < len(old) {
@@ -90,11 +91,11 @@ func (m *machines) twoMachines() {
 		return nil
 	})
 	for _, name := range old {
-		must(m.t, m.Kill(name))
+		require.NoError(m.t, m.Kill(name))
 	}
-	must(m.t, os.WriteFile(filepath.Join(m.member("meta-2").Dir, "rows", "age"), []byte("restored\n"), 0o600))
+	require.NoError(m.t, os.WriteFile(filepath.Join(m.member("meta-2").Dir, "rows", "age"), []byte("restored\n"), 0o600))
 	for _, name := range []string{"meta-2", "meta-1"} {
-		must(m.t, m.Start(name))
+		require.NoError(m.t, m.Start(name))
 	}
 	m.settle("the operator has chosen", "meta-1")
 }
@@ -121,11 +122,11 @@ func (m *machines) fill(prefix string) {
 func (m *machines) snapshot(names ...string) {
 	m.t.Helper()
 	for _, name := range names {
-		must(m.t, m.Signal(name, child.Pause))
+		require.NoError(m.t, m.Signal(name, child.Pause))
 	}
 	for _, name := range names {
 		CopyFolder(m.t, m.member(name).Dir, filepath.Join(m.snapshots, name))
-		must(m.t, m.Signal(name, child.Resume))
+		require.NoError(m.t, m.Signal(name, child.Resume))
 	}
 }
 
@@ -151,11 +152,11 @@ func (m *machines) removeForGood(prefix string) {
 func (m *machines) awaitHeard(node string, by ...string) {
 	m.t.Helper()
 	b, err := os.ReadFile(filepath.Join(m.snapshots, node, "rows", "age"))
-	must(m.t, err)
+	require.NoError(m.t, err)
 	then, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64)
-	must(m.t, err)
+	require.NoError(m.t, err)
 	id, err := m.member(node).NodeID()
-	must(m.t, err)
+	require.NoError(m.t, err)
 	poll(m.t, func() error {
 		for _, name := range by {
 			if m.heard(m.member(name), id) <= then {
@@ -185,7 +186,7 @@ func (m *machines) forgotten() (all float64) {
 	for _, x := range m.Members() {
 		if x.Service == fleet.Meta {
 			n, err := m.Metric(m.t.Context(), x.Name, "hangar_meta_forgotten_rows_total")
-			must(m.t, err)
+			require.NoError(m.t, err)
 			all += n
 		}
 	}
@@ -196,7 +197,7 @@ func (m *machines) forgotten() (all float64) {
 func (m *machines) restore(names ...string) {
 	m.t.Helper()
 	for _, name := range names {
-		must(m.t, m.Kill(name))
+		require.NoError(m.t, m.Kill(name))
 		CopyFolder(m.t, filepath.Join(m.snapshots, name), m.member(name).Dir)
 	}
 }
@@ -219,6 +220,6 @@ func (m *machines) settle(what, old string) {
 	})
 	m.hold(what)
 	for _, folder := range aside {
-		must(m.t, os.RemoveAll(folder))
+		require.NoError(m.t, os.RemoveAll(folder))
 	}
 }

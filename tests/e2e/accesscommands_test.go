@@ -11,6 +11,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -31,7 +32,7 @@ func TestAccessCommands(t *testing.T) {
 		return out
 	}
 	var k adminv2.KeyInfo
-	must(t, json.Unmarshal([]byte(run(0, "key create app --bucket BUCKET --prefix in/ --read --write --json")), &k))
+	require.NoError(t, json.Unmarshal([]byte(run(0, "key create app --bucket BUCKET --prefix in/ --read --write --json")), &k))
 	app := harness.SDKWithKey(s.S3, k.AccessKeyID, *k.SecretAccessKey)
 	deniedBecause := func(key, reason string) {
 		t.Helper()
@@ -43,7 +44,7 @@ func TestAccessCommands(t *testing.T) {
 		run(0, "access denials "+resp.RequestID, reason)
 	}
 	run(0, "key info app", "no use recorded", "read, write in in/")
-	must(t, put(ctx, app, "in/a", nil))
+	require.NoError(t, put(ctx, app, "in/a", nil))
 	run(0, "access check app write BUCKET/in/a", "allowed", "key policy, statement 3")
 	run(1, "access check anonymous s3:GetObject BUCKET/in/a", "denied")
 	run(1, "access check app write BUCKET --condition aws:SourceIP=nowhere", "must be an IP address")
@@ -53,7 +54,7 @@ func TestAccessCommands(t *testing.T) {
 	_, err := harness.SDK(s.S3).PutBucketPolicy(ctx, &s3.PutBucketPolicyInput{Bucket: &bucket, Policy: aws.String(strings.ReplaceAll(`{"Statement":[
 		{"Sid":"TLSOnly","Effect":"Deny","Principal":"*","Action":"s3:*","Resource":"ARN/in/tls/*","Condition":{"Bool":{"aws:SecureTransport":"false"}}},
 		{"Sid":"Dropbox","Effect":"Allow","Principal":"*","Action":"s3:PutObject","Resource":"ARN/drop/*"}]}`, "ARN", "arn:aws:s3:::"+bucket))})
-	must(t, err)
+	require.NoError(t, err)
 	deniedBecause("in/tls/a", "TLSOnly")
 	run(1, "access check app write BUCKET/in/tls/a", "TLSOnly", "aws:securetransport")
 	run(0, "access check app write BUCKET/in/tls/a --condition aws:SecureTransport=true")
@@ -67,10 +68,10 @@ func TestAccessCommands(t *testing.T) {
 	run(0, "key enable app")
 	run(0, "key renew app")
 	_, err = get(ctx, app, "in/a") // with the old secret, and the permission that was not revoked
-	must(t, err)
+	require.NoError(t, err)
 	s.Stop()
 	s.Restart()
-	must(t, json.Unmarshal([]byte(run(0, "key info app --json")), &k))
+	require.NoError(t, json.Unmarshal([]byte(run(0, "key info app --json")), &k))
 	if use := k.LastUse; use == nil || use.Time == nil || use.OldSecret == nil {
 		t.Errorf("after a restart, the last use is %+v", use)
 	}

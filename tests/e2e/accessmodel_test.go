@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -63,7 +64,7 @@ func (a *accessScenario) policy(t *testing.T, ofBucket bool) json.RawMessage {
 		statements = append(statements, s)
 	}
 	text, err := json.Marshal(anyJSON{"Version": "2012-10-17", "Statement": statements})
-	must(t, err)
+	require.NoError(t, err)
 	t.Logf("policy: %s", text)
 	return text
 }
@@ -72,20 +73,20 @@ func (a *accessScenario) create(t *testing.T) {
 	ctx, c := harness.Context(t), harness.SDK(a.s.S3)
 	post := func(path string, in any) {
 		t.Helper()
-		must(t, harness.AdminCall(a.s.Admin, http.MethodPost, "/v2/"+path, in, nil))
+		require.NoError(t, harness.AdminCall(a.s.Admin, http.MethodPost, "/v2/"+path, in, nil))
 	}
 	a.keys = []string{a.bucket + "-plain", a.bucket + "-policy", a.bucket + "-user", a.bucket + "-service"}
 	a.objects = []string{"top.txt", "pub/a.jpg", "pub/deep/b.txt", "false/c.txt", "home/" + a.keys[a.IntN(3)] + "/d.jpg"}
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &a.bucket, ObjectOwnership: types.ObjectOwnershipObjectWriter,
 		ACL: types.BucketCannedACL(a.oneOf("private", "private", "public-read", "public-read-write", "authenticated-read").(string))})
-	must(t, err)
+	require.NoError(t, err)
 	for _, key := range a.objects {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &a.bucket, Key: &key, Tagging: aws.String(a.oneOf("shared=yes", "shared=no").(string)),
 			ACL: types.ObjectCannedACL(a.oneOf("private", "private", "public-read", "authenticated-read").(string))})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	var info adminv2.BucketInfo
-	must(t, harness.AdminCall(a.s.Admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias="+a.bucket, nil, &info))
+	require.NoError(t, harness.AdminCall(a.s.Admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias="+a.bucket, nil, &info))
 	a.id = string(info.ID)
 	for _, id := range a.keys[:2] {
 		post("ImportKey", adminv2.KeyImport{AccessKeyID: id, SecretAccessKey: scenarioSecret})
@@ -168,8 +169,8 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 			a.create(t)
 			var list adminv2.BucketAccess
 			var info adminv2.BucketInfo
-			must(t, harness.AdminCall(s.Admin, http.MethodGet, "/v2/ListBucketAccess?bucket="+a.bucket, nil, &list))
-			must(t, harness.AdminCall(s.Admin, http.MethodGet, "/v2/GetBucketInfo?id="+a.id, nil, &info))
+			require.NoError(t, harness.AdminCall(s.Admin, http.MethodGet, "/v2/ListBucketAccess?bucket="+a.bucket, nil, &list))
+			require.NoError(t, harness.AdminCall(s.Admin, http.MethodGet, "/v2/GetBucketInfo?id="+a.id, nil, &info))
 			for _, p := range list.Principals {
 				for _, g := range p.Grants {
 					if a.exact && slices.Contains(append(a.keys, ""), p.ID) && g.Conditional && g.Rule.Mechanism != "object ACL" {
@@ -188,10 +189,10 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 			}
 			for i := 0; info.WebsiteAccess && i < len(a.objects); i++ {
 				r, err := http.NewRequest(http.MethodHead, "http://"+web+"/"+a.objects[i], nil)
-				must(t, err)
+				require.NoError(t, err)
 				r.Host = a.bucket
 				resp, err := http.DefaultClient.Do(r)
-				must(t, err)
+				require.NoError(t, err)
 				resp.Body.Close()
 				compare("", "s3:GetObject", a.objects[i], true, resp.StatusCode == http.StatusOK)
 			}
@@ -207,7 +208,7 @@ func TestAccessAnalysisMatchesRealRequests(t *testing.T) {
 				for _, key := range append(a.keys, "") {
 					for _, object := range objects {
 						var d adminv2.AccessDecision
-						must(t, harness.AdminCall(s.Admin, http.MethodPost, "/v2/CheckAccess", adminv2.AccessCheck{
+						require.NoError(t, harness.AdminCall(s.Admin, http.MethodPost, "/v2/CheckAccess", adminv2.AccessCheck{
 							AccessKeyID: key, Action: action, Bucket: a.bucket, Object: object, Conditions: map[string][]string{"aws:SourceIp": {"127.0.0.1"}},
 						}, &d))
 						allowed := a.send(t, clients[key], action, object)

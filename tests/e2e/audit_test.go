@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/tests/harness"
@@ -35,7 +36,7 @@ func auditEntries(t *testing.T, endpoint string, flags ...string) (all []audit.E
 	t.Helper()
 	for line := range strings.Lines(operate(t, endpoint, append([]string{"audit", "--json"}, flags...)...)) {
 		var e audit.Entry
-		must(t, json.Unmarshal([]byte(line), &e))
+		require.NoError(t, json.Unmarshal([]byte(line), &e))
 		all = append(all, e)
 	}
 	return all
@@ -77,7 +78,7 @@ func TestAuditOfChanges(t *testing.T) {
 		_, err := harness.SDK(s.S3, behindProxy).PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{
 			Bucket: aws.String(harness.Bucket), VersioningConfiguration: &types.VersioningConfiguration{Status: status},
 		})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	s.Kill()
 	s.Restart()
@@ -140,10 +141,10 @@ func TestAuditOfRequests(t *testing.T) {
 	}, "--meta", "1", "--blocks", "1", "--gateways", "1", "--replication-factor", "1")
 	ctx, c := harness.Context(t), harness.SDK(cluster.S3[0], behindProxy)
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("made")})
-	must(t, err)
-	must(t, put(ctx, c, "a", []byte("text")))
+	require.NoError(t, err)
+	require.NoError(t, put(ctx, c, "a", []byte("text")))
 	_, err = c.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: aws.String(harness.Bucket), Delete: &types.Delete{Objects: []types.ObjectIdentifier{{Key: aws.String("a")}, {Key: aws.String("b")}}}})
-	must(t, err)
+	require.NoError(t, err)
 	if _, err := get(ctx, c, "a"); code(err) != "NoSuchKey" {
 		t.Fatal(err)
 	}
@@ -195,19 +196,19 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 		}
 	}
 	operate(t, s.Admin, "bucket", "allow", "logs", harness.AccessKey, "--write")
-	must(t, logTo("logs"))
+	require.NoError(t, logTo("logs"))
 	got, err := c.GetBucketLogging(ctx, &s3.GetBucketLoggingInput{Bucket: aws.String(harness.Bucket)})
 	if err != nil || got.LoggingEnabled == nil || *got.LoggingEnabled.TargetBucket != "logs" || *got.LoggingEnabled.TargetPrefix != "log/" {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	must(t, put(ctx, c, "a b", content(1, 1000)))
+	require.NoError(t, put(ctx, c, "a b", content(1, 1000)))
 	_, err = get(ctx, c, "a b")
-	must(t, err)
+	require.NoError(t, err)
 	s.Stop()
 	s.Restart()
 
 	var used adminv2.Usage
-	must(t, json.Unmarshal([]byte(operate(t, s.Admin, "usage", "--json", "--bucket", harness.Bucket)), &used))
+	require.NoError(t, json.Unmarshal([]byte(operate(t, s.Admin, "usage", "--json", "--bucket", harness.Bucket)), &used))
 	if r := used.Rows[0]; len(used.Rows) != 1 || r.Bucket != harness.Bucket || r.Requests != 6 || r.Writes != 2 || r.Failed != 2 || r.BytesIn < 1000 || r.BytesOut < 1000 || *r.StoredBytes != 1000 {
 		t.Errorf("usage %+v", used)
 	}
@@ -216,7 +217,7 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 	}
 	logs := func() []types.Object {
 		listed, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: aws.String("logs")})
-		must(t, err)
+		require.NoError(t, err)
 		return listed.Contents
 	}
 	first := logs()
@@ -226,9 +227,9 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 	var lines []byte
 	for _, o := range first {
 		out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String("logs"), Key: o.Key})
-		must(t, err)
+		require.NoError(t, err)
 		some, err := io.ReadAll(out.Body)
-		must(t, err)
+		require.NoError(t, err)
 		lines = append(lines, some...)
 	}
 	for _, want := range []string{`REST.PUT.OBJECT a%20b "PUT .*" 200 - - 1000 `, `REST.GET.OBJECT a%20b "GET .*" 200 - 1000 1000 `} {
@@ -237,13 +238,13 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 		}
 	}
 	operate(t, s.Admin, "bucket", "deny", "logs", harness.AccessKey, "--write")
-	must(t, put(ctx, c, "later", nil))
+	require.NoError(t, put(ctx, c, "later", nil))
 	s.Stop()
 	s.Restart()
 	if len(logs()) != len(first) {
 		t.Error("a log object was written by a key that may not write any more")
 	}
-	must(t, logTo(""))
+	require.NoError(t, logTo(""))
 }
 
 // TestConsoleShowsLogs checks the console's usage, audit log and events pages.
@@ -252,8 +253,8 @@ func TestConsoleShowsLogs(t *testing.T) {
 	s := harness.Start(t, "HANGAR_EVENT_TARGETS=orders=http://"+harness.FreeAddr(t))
 	ctx, c := harness.Context(t), harness.SDK(s.S3)
 	p := openConsole(t, s)
-	must(t, notify(ctx, c, queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*")))
-	must(t, put(ctx, c, "a", content(1, 2048)))
+	require.NoError(t, notify(ctx, c, queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*")))
+	require.NoError(t, put(ctx, c, "a", content(1, 2048)))
 	p.script(`const { post } = await import('/console/lib.js'); await post('CreateKey', { name: 'made here' })`)
 	for hash, text := range map[string]string{"usage": "2.0 KiB", "audit": "PutBucketNotificationConfiguration", "events": "(1 queued)"} {
 		p.script(`location.hash = '#/` + hash + `'`)
@@ -291,12 +292,12 @@ func TestAuditOfSignIns(t *testing.T) {
 		{http.MethodGet, "/v2/ListBuckets", mistyped, "", 403},
 	} {
 		r, err := http.NewRequestWithContext(ctx, c.method, s.Admin+c.path, strings.NewReader(c.body))
-		must(t, err)
+		require.NoError(t, err)
 		if r.Header.Set("X-Hangar-Console", "1"); c.bearer != "" {
 			r.Header.Set("Authorization", "Bearer "+c.bearer)
 		}
 		resp, err := http.DefaultClient.Do(r)
-		must(t, err)
+		require.NoError(t, err)
 		if resp.Body.Close(); resp.StatusCode != c.status {
 			t.Fatalf("%s %s: %s", c.path, c.body, resp.Status)
 		}

@@ -21,6 +21,7 @@ import (
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -45,21 +46,21 @@ func everything(ctx context.Context, t *testing.T, c *s3.Client, bucket string) 
 	pages := s3.NewListObjectsV2Paginator(c, &s3.ListObjectsV2Input{Bucket: &bucket})
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx)
-		must(t, err)
+		require.NoError(t, err)
 		for _, o := range page.Contents {
 			out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: o.Key, ChecksumMode: types.ChecksumModeEnabled})
-			must(t, err)
+			require.NoError(t, err)
 			body, err := io.ReadAll(out.Body)
-			must(t, errors.Join(err, out.Body.Close()))
+			require.NoError(t, errors.Join(err, out.Body.Close()))
 			parts, err := c.GetObjectAttributes(ctx, &s3.GetObjectAttributesInput{Bucket: &bucket, Key: o.Key, ObjectAttributes: []types.ObjectAttributes{
 				types.ObjectAttributesObjectParts, types.ObjectAttributesChecksum, types.ObjectAttributesEtag,
 			}})
-			must(t, err)
+			require.NoError(t, err)
 			told, err := json.Marshal([]any{
 				o.LastModified, out.ETag, out.ContentType, out.CacheControl, out.Metadata, out.ChecksumCRC32, out.ChecksumSHA256, out.ChecksumCRC64NVME,
 				parts.ObjectParts, parts.Checksum,
 			})
-			must(t, err)
+			require.NoError(t, err)
 			seen[*o.Key] = fmt.Sprintf("%x %s", sum(body), told)
 		}
 	}
@@ -105,34 +106,34 @@ func sameObjects(t *testing.T, what string, got, want map[string]string) {
 func fillStore(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Client) {
 	t.Helper()
 	for i := range 60 {
-		must(t, put(ctx, c, fmt.Sprintf("small/%02d", i), content(uint64(i), 100+300*i)))
+		require.NoError(t, put(ctx, c, fmt.Sprintf("small/%02d", i), content(uint64(i), 100+300*i)))
 	}
 	_, err := c.PutObject(ctx, &s3.PutObjectInput{
 		Bucket: aws.String(harness.Bucket), Key: aws.String("große Datei"), Body: bytes.NewReader(content(100, 3<<20)),
 		ContentType: aws.String("image/x-test"), CacheControl: aws.String("max-age=7"), Metadata: map[string]string{"who": "me"},
 		ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
 	})
-	must(t, err)
+	require.NoError(t, err)
 	in := &s3.CreateMultipartUploadInput{Bucket: aws.String(harness.Bucket), Key: aws.String("in/parts"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32}
 	up, err := c.CreateMultipartUpload(ctx, in)
-	must(t, err)
+	require.NoError(t, err)
 	var parts []types.CompletedPart
 	for i, size := range []int{5 << 20, 5<<20 + 77, 12} {
 		n := aws.Int32(int32(i + 1))
 		p, err := c.UploadPart(ctx, &s3.UploadPartInput{
 			Bucket: in.Bucket, Key: in.Key, UploadId: up.UploadId, PartNumber: n, Body: bytes.NewReader(content(uint64(200+i), size)), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32,
 		})
-		must(t, err)
+		require.NoError(t, err)
 		parts = append(parts, types.CompletedPart{PartNumber: n, ETag: p.ETag, ChecksumCRC32: p.ChecksumCRC32})
 	}
 	_, err = c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: in.Bucket, Key: in.Key, UploadId: up.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
 	})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.PutBucketCors(ctx, &s3.PutBucketCorsInput{Bucket: in.Bucket, CORSConfiguration: &types.CORSConfiguration{CORSRules: []types.CORSRule{
 		{AllowedMethods: []string{"GET"}, AllowedOrigins: []string{"https://example.org"}},
 	}}})
-	must(t, err)
+	require.NoError(t, err)
 	var b struct{ ID string }
 	s.AdminCall("GET", "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &b)
 	s.AdminCall("POST", "/v2/UpdateBucket?id="+b.ID, map[string]any{"quotas": map[string]any{"maxSize": 1 << 30, "maxObjects": 1000}}, nil)
@@ -146,7 +147,7 @@ func TestBackup(t *testing.T) {
 	old := harness.Start(t)
 	c := harness.SDK(old.S3)
 	fillStore(ctx, t, old, c)
-	must(t, k2vClientOf(t, old, harness.Bucket).InsertItem(ctx, "room", "door", k2v.Token(""), []byte("open")))
+	require.NoError(t, k2vClientOf(t, old, harness.Bucket).InsertItem(ctx, "room", "door", k2v.Token(""), []byte("open")))
 	place := filepath.Join(t.TempDir(), "usb")
 
 	if out := hangarOn(t, old, 1, "backup", place); !strings.Contains(out, "--new") {
@@ -162,7 +163,7 @@ func TestBackup(t *testing.T) {
 	killed := harness.Run(t, []string{"HANGAR_ADMIN_ENDPOINT=" + old.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, harness.Bin(t, "hangar"), "backup", place, "--new")
 	for begun := false; !begun; time.Sleep(time.Millisecond) { // polls the backup process's files
 		blocks, err := glob.In(place, "blocks", "*", "*")
-		must(t, err)
+		require.NoError(t, err)
 		select {
 		case <-killed.Done():
 			begun = true
@@ -174,16 +175,16 @@ func TestBackup(t *testing.T) {
 	hangarOn(t, old, 0, "backup", place, "--new")
 	first := everything(ctx, t, c, harness.Bucket)
 	var done struct{ Copied int64 }
-	must(t, json.Unmarshal([]byte(hangarOn(t, old, 0, "backup", place, "--json")), &done))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, old, 0, "backup", place, "--json")), &done))
 	if done.Copied != 0 {
 		t.Errorf("a backup of what had not changed copied %d bytes", done.Copied)
 	}
 
-	must(t, put(ctx, c, "small/07", []byte("changed")))
-	must(t, put(ctx, c, "later", content(300, 2<<20)))
+	require.NoError(t, put(ctx, c, "small/07", []byte("changed")))
+	require.NoError(t, put(ctx, c, "later", content(300, 2<<20)))
 	_, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("small/09")})
-	must(t, err)
-	must(t, json.Unmarshal([]byte(hangarOn(t, old, 0, "backup", place, "--json")), &done))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, old, 0, "backup", place, "--json")), &done))
 	if done.Copied != 2<<20 {
 		t.Errorf("of a new object of 2 MiB %d bytes were copied", done.Copied)
 	}
@@ -191,7 +192,7 @@ func TestBackup(t *testing.T) {
 	hangarOn(t, old, 0, "backup", elsewhere, "--new")
 	want, set := everything(ctx, t, c, harness.Bucket), settings(t, old)
 	old.Stop()
-	must(t, os.RemoveAll(old.Dir))
+	require.NoError(t, os.RemoveAll(old.Dir))
 
 	const born = "GKborn00000000000000000001"
 	s := harness.Start(t, "HANGAR_DEFAULT_BUCKET=", "HANGAR_DEFAULT_ACCESS_KEY="+born)
@@ -223,7 +224,7 @@ func loseMetadata(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Cl
 	}
 	s.AdminCall("GET", "/v2/GetClusterStatus", nil, &status)
 	s.Stop()
-	must(t, os.RemoveAll(filepath.Join(s.Dir, "meta")))
+	require.NoError(t, os.RemoveAll(filepath.Join(s.Dir, "meta")))
 	for _, n := range status.Nodes {
 		if n.Service == "meta" {
 			hangarOn(t, s, 0, "meta", "restore", "--empty", n.ID, "--to", filepath.Join(s.Dir, "meta"))
@@ -234,7 +235,7 @@ func loseMetadata(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Cl
 		t.Errorf("%d objects are left without metadata", len(left))
 	}
 	var done struct{ Copied int64 }
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--json")), &done))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--json")), &done))
 	if done.Copied != 0 {
 		t.Errorf("%d bytes of blocks that are there were copied", done.Copied)
 	}
@@ -250,19 +251,19 @@ func damage(t *testing.T, s *harness.Server, place string) {
 		t.Fatalf("%d blocks, %v", len(blocks), err)
 	}
 	sound, err := os.ReadFile(blocks[0])
-	must(t, err)
+	require.NoError(t, err)
 	bad := slices.Clone(sound)
 	bad[len(bad)/2] ^= 1
-	must(t, os.WriteFile(blocks[0], bad, 0o600))
+	require.NoError(t, os.WriteFile(blocks[0], bad, 0o600))
 	var done struct{ Damaged, Lacking int }
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--verify", "--json")), &done))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--verify", "--json")), &done))
 	if now, err := os.ReadFile(blocks[0]); err != nil || !bytes.Equal(now, sound) || done.Damaged != 1 || done.Lacking != 0 {
 		t.Errorf("after a verification: %+v, %v", done, err)
 	}
 	// Pruning old backups must leave the newest backup complete.
 	var thinned struct{ Dropped, Freed int }
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--keep", "1s", "--json")), &thinned))
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--verify", "--json")), &done))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--keep", "1s", "--json")), &thinned))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "backup", place, "--verify", "--json")), &done))
 	if thinned.Dropped == 0 || thinned.Freed == 0 || done.Damaged != 0 || done.Lacking != 0 {
 		t.Errorf("after old backups were dropped: %+v, %+v", thinned, done)
 	}
@@ -271,8 +272,8 @@ func damage(t *testing.T, s *harness.Server, place string) {
 // undelete restores objects that were deleted or overwritten after a backup.
 func undelete(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Client, place string, first, want map[string]string) {
 	_, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("in/parts")})
-	must(t, err)
-	must(t, put(ctx, c, "small/01", []byte("overwritten")))
+	require.NoError(t, err)
+	require.NoError(t, put(ctx, c, "small/01", []byte("overwritten")))
 	var key struct{ AccessKeyID string }
 	s.AdminCall("POST", "/v2/CreateKey", map[string]any{"name": "stolen"}, &key)
 	hangarOn(t, s, 0, "backup", place)
@@ -285,7 +286,7 @@ func undelete(ctx context.Context, t *testing.T, s *harness.Server, c *s3.Client
 	}
 
 	var backups []struct{ Began time.Time }
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--list", "--json")), &backups))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--list", "--json")), &backups))
 	if len(backups) != 4 {
 		t.Fatalf("%d backups are listed, not 4", len(backups))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -110,7 +111,7 @@ func TestRestoreIntoAnEncryptedStore(t *testing.T) {
 	}
 
 	s.Stop()
-	must(t, os.RemoveAll(disk))
+	require.NoError(t, os.RemoveAll(disk))
 	s.Env = append(env, rootKey, "HANGAR_BLOCKS_DATA_DIRS="+disk+"=lost,"+spare)
 	s.Restart()
 	hangarOn(t, s, 0, "restore", plain, "--bucket", "kept", "--overwrite")

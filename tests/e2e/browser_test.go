@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -88,7 +89,7 @@ func k2vHeader(t *testing.T, method, url, body string) http.Header {
 	r.Header.Set("X-Amz-Content-Sha256", hash)
 	r.ContentLength = 0 // browsers set it themselves
 	cred := aws.Credentials{AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey}
-	must(t, v4.NewSigner().SignHTTP(t.Context(), cred, r, hash, "k2v", harness.Region, time.Now()))
+	require.NoError(t, v4.NewSigner().SignHTTP(t.Context(), cred, r, hash, "k2v", harness.Region, time.Now()))
 	return r.Header
 }
 
@@ -103,9 +104,9 @@ func TestPagesOfOtherOrigins(t *testing.T) {
 	object := &s3.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("notes/ä b.txt")}
 	presigned := s3.NewPresignClient(c)
 	get, err := presigned.PresignGetObject(t.Context(), object)
-	must(t, err)
+	require.NoError(t, err)
 	put, err := presigned.PresignPutObject(t.Context(), &s3.PutObjectInput{Bucket: object.Bucket, Key: object.Key})
-	must(t, err)
+	require.NoError(t, err)
 	item := s.K2V + "/" + bucket + "/notes?sort_key=a"
 	use := func() [4]seen {
 		t.Helper()
@@ -126,7 +127,7 @@ func TestPagesOfOtherOrigins(t *testing.T) {
 		AllowedOrigins: []string{p.origin}, AllowedMethods: []string{"GET", "PUT"}, AllowedHeaders: []string{"*"},
 		ExposeHeaders: []string{"ETag", "X-Garage-Causality-Token"},
 	}}}})
-	must(t, err)
+	require.NoError(t, err)
 	got := use()
 	if got[0].Status != 200 || got[0].ETag == "" || got[1].Status != 200 || got[1].Body != "of a page" {
 		t.Errorf("S3: %+v", got[:2])

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -68,7 +69,7 @@ func TestClientKeys(t *testing.T) {
 		if strings.Contains(s.Output(), secret) || strings.Contains(string(c.raw), secret) {
 			t.Errorf("%q was logged or traced", secret)
 		}
-		must(t, filepath.WalkDir(s.Dir, func(path string, d fs.DirEntry, err error) error {
+		require.NoError(t, filepath.WalkDir(s.Dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || !d.Type().IsRegular() {
 				return err
 			}
@@ -87,9 +88,9 @@ func TestClientKeys(t *testing.T) {
 func mcWithKey(t *testing.T, env []string, home, endpoint, authority, key, file string) {
 	t.Helper()
 	config := filepath.Join(home, "mc")
-	must(t, os.MkdirAll(filepath.Join(config, "certs", "CAs"), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Join(config, "certs", "CAs"), 0o755))
 	pem, err := os.ReadFile(authority)
-	must(t, err)
+	require.NoError(t, err)
 	writeFile(t, filepath.Join(config, "certs", "CAs", "ca.crt"), pem)
 	env = append(env, "MC_CONFIG_DIR="+config)
 	with := "hangar/" + harness.Bucket + "/=" + base64.RawStdEncoding.EncodeToString([]byte(key))

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
@@ -28,7 +29,7 @@ func expireAfter(ctx context.Context, t *testing.T, c *s3.Client, days int32) {
 	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{
 		Bucket: new(harness.Bucket), LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{rule}},
 	})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // skewedSigner signs as a client whose clock is wrong by offset.
@@ -53,13 +54,13 @@ func TestClockJumpOnOneServerDeletesNothing(t *testing.T) {
 	}
 	c, vault, key := setClock(0), new("vault"), new("key")
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: vault, ObjectLockEnabledForBucket: new(true)})
-	must(t, err)
+	require.NoError(t, err)
 	hangarOn(t, s, 0, "bucket", "set", *vault, "--lock", "compliance:30d")
 	locked, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: vault, Key: key, Body: strings.NewReader("x")})
-	must(t, err)
+	require.NoError(t, err)
 
 	c = setClock(-decade)
-	must(t, put(ctx, c, *key, []byte("x")))
+	require.NoError(t, put(ctx, c, *key, []byte("x")))
 	if _, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: vault, Key: key, Body: strings.NewReader("x")}); code(err) != "ServiceUnavailable" || !strings.Contains(err.Error(), "clock") {
 		t.Errorf("upload under Object Lock with the clock behind: %v", err)
 	}
@@ -90,7 +91,7 @@ func TestClockJumpOnOneServerDeletesNothing(t *testing.T) {
 		t.Errorf("the object after the date was confirmed: %v", err)
 	}
 	_, err = c.DeleteObject(ctx, deletion)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // TestExpiryNeedsAMajorityOfClocks moves the clocks of two machines, one after the other, by less
@@ -106,12 +107,12 @@ func TestExpiryNeedsAMajorityOfClocks(t *testing.T) {
 	expireAfter(ctx, t, a.s3(), 1)
 	const objects = 32 // enough for each machine to be responsible for some
 	for i := range objects {
-		must(t, put(ctx, a.s3(), strconv.Itoa(i), nil))
+		require.NoError(t, put(ctx, a.s3(), strconv.Itoa(i), nil))
 	}
 	left := func() int {
 		a.must("repair", "lifecycle", "--wait")
 		var info struct{ Objects int }
-		must(t, json.Unmarshal([]byte(a.must("bucket", "info", harness.Bucket, "--json")), &info))
+		require.NoError(t, json.Unmarshal([]byte(a.must("bucket", "info", harness.Bucket, "--json")), &info))
 		return info.Objects
 	}
 	rewrite(t, clockB, "60h")

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -35,7 +36,7 @@ func (p page) script(text string) string {
 func (p page) shows(text string) {
 	p.t.Helper()
 	quoted, err := json.Marshal(text)
-	must(p.t, err)
+	require.NoError(p.t, err)
 	got := p.script(`for (let i = 0; i < 600; i++) { if (document.body.innerText.includes(` + string(quoted) + `)) return 'yes'; await new Promise(w => setTimeout(w, 50)); } return document.body.innerText;`)
 	if got != `"yes"` {
 		p.t.Errorf("the page does not show %q but %s", text, got)
@@ -46,13 +47,13 @@ func (p page) shows(text string) {
 func openConsole(t *testing.T, s *harness.Server) page {
 	t.Helper()
 	out, err := exec.Command(harness.Bin(t, "hangar"), "console", "--endpoint", s.Admin, "--token", harness.AdminToken).Output()
-	must(t, err)
+	require.NoError(t, err)
 	link := strings.TrimSpace(string(out))
 	p := openPage(t)
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(link), chromedp.WaitVisible("nav a"))) // the link leads through an intermediate page
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(link), chromedp.WaitVisible("nav a"))) // the link leads through an intermediate page
 	p.shows("Healthy")
 	resp, err := http.Get(link) // the link has been used already
-	must(t, err)
+	require.NoError(t, err)
 	resp.Body.Close()
 	if len(resp.Cookies()) > 0 {
 		t.Error("the link signs in a second time")
@@ -63,7 +64,7 @@ func openConsole(t *testing.T, s *harness.Server) page {
 func bucketID(t *testing.T, s *harness.Server, name string) string {
 	t.Helper()
 	var b struct{ ID string }
-	must(t, harness.AdminCall(s.Admin, "GET", "/v2/GetBucketInfo?globalAlias="+name, nil, &b))
+	require.NoError(t, harness.AdminCall(s.Admin, "GET", "/v2/GetBucketInfo?globalAlias="+name, nil, &b))
 	return b.ID
 }
 
@@ -73,7 +74,7 @@ func TestConsole(t *testing.T) {
 	bucket := newBucket(t, s)
 	const odd = `<img src=x onerror=document.title='broken'>.txt`
 	_, err := harness.SDK(s.S3).PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: aws.String(odd), Body: strings.NewReader("text")})
-	must(t, err)
+	require.NoError(t, err)
 	p := openConsole(t, s)
 	for hash, text := range map[string]string{
 		"buckets": bucket, "keys": "New key", "layout": "can be used", "work": "Running", "tokens": "from the configuration", "plan": "4.0 TB", "overview": "Nodes",
@@ -91,7 +92,7 @@ func TestConsole(t *testing.T) {
 	}
 	for key, size := range map[string]int64{"in/a folder/large": 17 << 20, "in/small": 5} {
 		head, err := harness.SDK(s.S3).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
-		must(t, err)
+		require.NoError(t, err)
 		if *head.ContentLength != size {
 			t.Errorf("%s has %d bytes", key, *head.ContentLength)
 		}
@@ -109,7 +110,7 @@ func TestConsole(t *testing.T) {
 func (p page) press(text string) {
 	p.t.Helper()
 	quoted, err := json.Marshal(text)
-	must(p.t, err)
+	require.NoError(p.t, err)
 	if got := p.script(`for (let i = 0; i < 600; i++) { const b = [...document.querySelectorAll('button')].filter(b => b.innerText === ` + string(quoted) + `).at(-1);
 		if (b) { b.click(); return 'yes'; } await new Promise(w => setTimeout(w, 50)); } return document.body.innerText;`); got != `"yes"` {
 		p.t.Errorf("there is no button %s in %s", text, got)
@@ -125,11 +126,11 @@ func TestConsoleRestoresFiles(t *testing.T) {
 	hangarOn(t, s, 0, "bucket", "set", bucket, "--versioning", "on")
 	for _, body := range []string{"first", "second"} {
 		_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body)})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for range 2 { // the second deletion adds another delete marker
 		_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	is := func(want string) {
 		t.Helper()
@@ -137,7 +138,7 @@ func TestConsoleRestoresFiles(t *testing.T) {
 			out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
 			if err == nil {
 				b, err := io.ReadAll(out.Body)
-				must(t, errors.Join(err, out.Body.Close()))
+				require.NoError(t, errors.Join(err, out.Body.Close()))
 				if string(b) == want {
 					return
 				}
@@ -169,11 +170,11 @@ func TestConsoleResumesUploads(t *testing.T) {
 	bucket, c, key := newBucket(t, s), harness.SDK(s.S3), "film"
 	const part = 16 << 20 // the part size in upload.js
 	begun, err := c.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key, ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.UploadPart(t.Context(), &s3.UploadPartInput{
 		Bucket: &bucket, Key: &key, UploadId: begun.UploadId, PartNumber: aws.Int32(1), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32, Body: bytes.NewReader(bytes.Repeat([]byte("a"), part)),
 	})
-	must(t, err)
+	require.NoError(t, err)
 	p := openConsole(t, s)
 	if got := p.script(`const { upload } = await import('/console/upload.js');
 		const file = new File([new Uint8Array(` + strconv.Itoa(part+5) + `).fill(98)], 'film', { lastModified: 7 });
@@ -182,9 +183,9 @@ func TestConsoleResumesUploads(t *testing.T) {
 		t.Errorf("the upload gave %s", got)
 	}
 	out, err := c.GetObject(t.Context(), &s3.GetObjectInput{Bucket: &bucket, Key: &key, Range: aws.String("bytes=16777210-")})
-	must(t, err)
+	require.NoError(t, err)
 	b, err := io.ReadAll(out.Body)
-	must(t, errors.Join(err, out.Body.Close()))
+	require.NoError(t, errors.Join(err, out.Body.Close()))
 	if string(b) != "aaaaaabbbbb" {
 		t.Errorf("the file has %q where its parts meet", b)
 	}
@@ -197,10 +198,10 @@ func TestConsoleRefusesUnauthorizedRequests(t *testing.T) {
 	s := sharedServer(t)
 	login := func(body string) *http.Response {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.Admin+"/console/login", strings.NewReader(body))
-		must(t, err)
+		require.NoError(t, err)
 		r.Header.Set("X-Hangar-Console", "1")
 		resp, err := http.DefaultClient.Do(r)
-		must(t, err)
+		require.NoError(t, err)
 		resp.Body.Close()
 		return resp
 	}
@@ -224,13 +225,13 @@ func TestConsoleRefusesUnauthorizedRequests(t *testing.T) {
 		{"a key of S3 at home", "/console/me", cookies[0], true, http.StatusOK},
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.Admin+c.path, nil)
-		must(t, err)
+		require.NoError(t, err)
 		r.AddCookie(c.cookie)
 		if c.header {
 			r.Header.Set("X-Hangar-Console", "1")
 		}
 		resp, err := http.DefaultClient.Do(r)
-		must(t, err)
+		require.NoError(t, err)
 		resp.Body.Close()
 		if resp.StatusCode != c.status {
 			t.Errorf("%s: %s, want %d", c.name, resp.Status, c.status)
@@ -249,7 +250,7 @@ func TestConsoleShowsSoundAndTags(t *testing.T) {
 	bucket, c, key := newBucket(t, s), harness.SDK(s.S3), "tone.wav"
 	wav := append([]byte("RIFF\x64\x1f\x00\x00WAVEfmt \x10\x00\x00\x00\x01\x00\x01\x00\x40\x1f\x00\x00\x40\x1f\x00\x00\x01\x00\x08\x00data\x40\x1f\x00\x00"), make([]byte, 8000)...) // one second of audio
 	_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(wav)})
-	must(t, err)
+	require.NoError(t, err)
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, bucket) + `/files'`)
 	p.press(key)
@@ -262,7 +263,7 @@ func TestConsoleShowsSoundAndTags(t *testing.T) {
 	p.press("Save")
 	p.shows("team=maps, year=2026")
 	tags, err := c.GetObjectTagging(t.Context(), &s3.GetObjectTaggingInput{Bucket: &bucket, Key: &key})
-	must(t, err)
+	require.NoError(t, err)
 	if len(tags.TagSet) != 2 {
 		t.Errorf("tags %v", tags.TagSet)
 	}
@@ -291,7 +292,7 @@ func TestConsoleMovesNodes(t *testing.T) {
 		send(node, 'dragend');`)
 	var l struct{ StagedRoleChanges []struct{ Zone string } }
 	for ctx := harness.Context(t); len(l.StagedRoleChanges) < 2 && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) { // polls another process
-		must(t, harness.AdminCall(s.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
+		require.NoError(t, harness.AdminCall(s.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
 	}
 	if len(l.StagedRoleChanges) != 2 || l.StagedRoleChanges[0].Zone != "attic" || l.StagedRoleChanges[1].Zone != "attic" {
 		t.Errorf("staged: %+v", l.StagedRoleChanges)
@@ -309,7 +310,7 @@ func TestConsoleGrantsAFolder(t *testing.T) {
 	bucket, c := newBucket(t, s), harness.SDK(s.S3)
 	for _, key := range []string{"in/\u202egpj.exe", "out/other"} {
 		_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("text")})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets'`)
@@ -338,9 +339,9 @@ func TestConsoleGrantsAFolder(t *testing.T) {
 	p.shows("scanner, is deleted or loses access")
 	link := p.script(`return document.querySelector('dialog:last-of-type pre').innerText`)
 	resp, err := http.Get(strings.Trim(strings.ReplaceAll(link, `\u0026`, "&"), `"`))
-	must(t, err)
+	require.NoError(t, err)
 	body, err := io.ReadAll(resp.Body)
-	must(t, errors.Join(err, resp.Body.Close()))
+	require.NoError(t, errors.Join(err, resp.Body.Close()))
 	if string(body) != "text" {
 		t.Errorf("the link %s gives %s", link, body)
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
@@ -37,7 +38,7 @@ type consoleSession struct {
 func (s minioServer) consoleSession(credentials anyJSON) consoleSession {
 	s.t.Helper()
 	body, err := json.Marshal(credentials)
-	must(s.t, err)
+	require.NoError(s.t, err)
 	header, _ := s.must(s.inConsole(nil, http.MethodPost, "/console/login", string(body)))
 	return consoleSession{s, header}
 }
@@ -60,7 +61,7 @@ func (c consoleSession) share(bucket, key string) string {
 	ask := fmt.Sprintf(`[{"method":"GET","bucket":%q,"key":%q,"seconds":3600,"endpoint":%q}]`, bucket, key, strings.Replace(c.S3, "http:", "https:", 1))
 	_, body := c.must(c.inConsole(c.signIn, http.MethodPost, "/console/sign", ask))
 	var links []string
-	must(c.t, json.Unmarshal([]byte(body), &links))
+	require.NoError(c.t, json.Unmarshal([]byte(body), &links))
 	return links[0]
 }
 
@@ -80,7 +81,7 @@ func TestConsoleFiles(t *testing.T) {
 	certificate := filepath.Join(secrets, "balancer", "tls.pem")
 	server := harness.Start(t, "HANGAR_TLS_CERT="+certificate, "HANGAR_TLS_KEY="+certificate, "HANGAR_ADMIN_TRUSTED_PROXIES=127.0.0.1")
 	ca, err := os.ReadFile(filepath.Join(secrets, "ca.crt"))
-	must(t, err)
+	require.NoError(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	https := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
@@ -103,8 +104,8 @@ func TestConsoleFiles(t *testing.T) {
 func (f consoleFiles) direct(link string, header ...string) int {
 	f.t.Helper()
 	resp, err := f.https.Do(f.request(http.MethodGet, link, "", header...))
-	must(f.t, err)
-	must(f.t, resp.Body.Close())
+	require.NoError(f.t, err)
+	require.NoError(f.t, resp.Body.Close())
 	return resp.StatusCode
 }
 
@@ -163,7 +164,7 @@ func (f consoleFiles) audit() {
 	f.must(r)
 	var entries struct{ Entries []audit.Entry }
 	awaitThat(f.t, f.ctx, "the audit entry of the upload", func() bool {
-		must(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/ListAuditEntries?log=requests&who="+id, nil, &entries))
+		require.NoError(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/ListAuditEntries?log=requests&who="+id, nil, &entries))
 		return len(entries.Entries) > 0
 	})
 	if e := entries.Entries[0]; e.Operation != "PutObject" || e.Name != "ada" || e.Key != "" || e.Via != audit.ViaConsole || e.Address != "192.0.2.7" {
@@ -173,7 +174,7 @@ func (f consoleFiles) audit() {
 		f.t.Errorf("the link is not signed with the token's key: %s", link)
 	}
 	awaitThat(f.t, f.ctx, "the audit entry of the link", func() bool {
-		must(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/ListAuditEntries?operation=PresignURL&who="+id, nil, &entries))
+		require.NoError(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/ListAuditEntries?operation=PresignURL&who="+id, nil, &entries))
 		return len(entries.Entries) > 0
 	})
 }
@@ -185,7 +186,7 @@ func (f consoleFiles) revocation() {
 		session, id := f.tokenSession(name, "ReadObjects")
 		link := session.share("keyless", "shared")
 		download, err := http.DefaultClient.Do(session.object(http.MethodGet, "keyless", "film", ""))
-		must(f.t, err)
+		require.NoError(f.t, err)
 		if status := f.direct(link); status != http.StatusOK || download.StatusCode != http.StatusOK {
 			f.t.Fatalf("before the token is %s: link %d, download %d", name, status, download.StatusCode)
 		}
@@ -197,7 +198,7 @@ func (f consoleFiles) revocation() {
 		if n, err := io.Copy(io.Discard, download.Body); err == nil {
 			f.t.Errorf("a running download of a token that is %s got all %d bytes", name, n)
 		}
-		must(f.t, download.Body.Close())
+		require.NoError(f.t, download.Body.Close())
 		if f.direct(link) != http.StatusForbidden || f.succeeds(session.object(http.MethodGet, "keyless", "shared", "")) {
 			f.t.Errorf("a token that is %s still has access", name)
 		}
@@ -206,7 +207,7 @@ func (f consoleFiles) revocation() {
 	// next use of HANGAR_ADMIN_TOKEN creates a new stored token.
 	old := f.admin.share("keyless", "shared")
 	var stored struct{ ID string }
-	must(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/GetAdminTokenInfo?search="+url.QueryEscape("file access of HANGAR_ADMIN_TOKEN"), nil, &stored))
+	require.NoError(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/GetAdminTokenInfo?search="+url.QueryEscape("file access of HANGAR_ADMIN_TOKEN"), nil, &stored))
 	f.adminAPI("DeleteAdminToken?id="+stored.ID, nil, nil)
 	if renewed, revoked := f.direct(f.admin.share("keyless", "shared")), f.direct(old); renewed != http.StatusOK || revoked != http.StatusForbidden {
 		f.t.Errorf("a new link: %d, a revoked link: %d", renewed, revoked)
@@ -220,7 +221,7 @@ func (f consoleFiles) urlToken() {
 	f.must(upload)
 	var me struct{ URLToken string }
 	_, body := f.must(f.inConsole(f.admin.signIn, http.MethodGet, "/console/me", ""))
-	must(f.t, json.Unmarshal([]byte(body), &me))
+	require.NoError(f.t, json.Unmarshal([]byte(body), &me))
 	open := func(method, token string) *http.Request {
 		r := f.admin.object(method, "keyless", "page.html", "")
 		r.Header.Del("X-Hangar-Console")
@@ -274,13 +275,13 @@ func (f consoleFiles) truncatedUpload() {
 	for _, framing := range []string{"Content-Length: 200000\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n186a0\r\n"} {
 		r := f.admin.object(http.MethodPut, "keyless", "truncated", "")
 		conn, err := new(net.Dialer).DialContext(f.ctx, "tcp", r.URL.Host)
-		must(f.t, err)
+		require.NoError(f.t, err)
 		_, err = fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: %s\r\nX-Hangar-Console: 1\r\nCookie: %s\r\nConnection: close\r\n%s%s",
 			r.URL.RequestURI(), r.URL.Host, r.Header.Get("Cookie"), framing, content(3, 50000))
-		must(f.t, err)
-		must(f.t, conn.(*net.TCPConn).CloseWrite())
+		require.NoError(f.t, err)
+		require.NoError(f.t, conn.(*net.TCPConn).CloseWrite())
 		response, _ := io.ReadAll(conn) // a connection reset also counts as a refusal
-		must(f.t, conn.Close())
+		require.NoError(f.t, conn.Close())
 		if status, _, _ := f.do(f.admin.object(http.MethodHead, "keyless", "truncated", "")); status != http.StatusNotFound {
 			f.t.Errorf("%q: the object has status %d after %s", framing, status, response)
 		}

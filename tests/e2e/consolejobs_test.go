@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -53,7 +54,7 @@ func TestConsoleJobs(t *testing.T) {
 		p.script(`location.hash = '#/overview'`)
 		for _, step := range steps {
 			quoted, err := json.Marshal(step)
-			must(t, err)
+			require.NoError(t, err)
 			if got := p.script(fmt.Sprintf(stepScript, quoted)); got != `"done"` {
 				t.Fatalf("%s: no %q in %s", name, step, got)
 			}
@@ -63,17 +64,17 @@ func TestConsoleJobs(t *testing.T) {
 	answers := func(link string, status int) {
 		t.Helper()
 		resp, err := http.Get(link)
-		must(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		body, err := io.ReadAll(resp.Body)
-		must(t, err)
+		require.NoError(t, err)
 		if resp.StatusCode != status || status == http.StatusOK && string(body) != "a cat" {
 			t.Errorf("%s answers %s, want %d: %s", link, resp.Status, status, body)
 		}
 	}
 	text := func(expression string) (value string) {
 		t.Helper()
-		must(t, json.Unmarshal([]byte(p.script("return "+expression)), &value))
+		require.NoError(t, json.Unmarshal([]byte(p.script("return "+expression)), &value))
 		return value
 	}
 

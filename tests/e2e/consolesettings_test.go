@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -57,7 +58,7 @@ func TestConsoleBucketSettings(t *testing.T) {
 	b.CheckLayout("bucket")
 
 	_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("in/a.txt"), Body: strings.NewReader("text"), Metadata: map[string]string{"camera": "old"}})
-	must(t, err)
+	require.NoError(t, err)
 	b.Press("Files")
 	b.Press("in/")
 	b.Press("a.txt")

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -129,14 +130,14 @@ func usage(b *testing.B, c *harness.Cluster) (u used) {
 func total(b *testing.B, p harness.ClusterProcess, name string) (sum int) {
 	b.Helper()
 	resp, err := http.Get("http://" + p.Ops + "/metrics")
-	must(b, err)
+	require.NoError(b, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	must(b, err)
+	require.NoError(b, err)
 	for line := range strings.Lines(string(text)) {
 		if rest, ok := strings.CutPrefix(line, name); ok {
 			value, err := strconv.ParseFloat(strings.Fields(rest)[len(strings.Fields(rest))-1], 64)
-			must(b, err)
+			require.NoError(b, err)
 			sum += int(value)
 		}
 	}

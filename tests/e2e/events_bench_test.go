@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -28,7 +29,7 @@ func BenchmarkEvents(b *testing.B) {
 		{"taken", []types.QueueConfiguration{queue("arn:hangar:sqs::orders:webhook", "s3:ObjectCreated:*")}},
 	} {
 		b.Run(run.name, func(b *testing.B) {
-			must(b, notify(ctx, c, run.to...))
+			require.NoError(b, notify(ctx, c, run.to...))
 			var n atomic.Int64
 			began := processorTime(b, s.PID())
 			b.SetParallelism(8)

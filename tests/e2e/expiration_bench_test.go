@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -49,13 +50,13 @@ func expire(b *testing.B, s *harness.Server, objects int) {
 	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: aws.String(harness.Bucket), LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{
 		{ID: aws.String("old"), Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{}, Expiration: &types.LifecycleExpiration{Days: aws.Int32(30)}},
 	}}})
-	must(b, err)
+	require.NoError(b, err)
 	beside := 0
 	requests := func(until func() bool) []time.Duration {
 		var took []time.Duration
 		for ; !until(); beside++ {
 			began := time.Now()
-			must(b, put(ctx, c, fmt.Sprint("beside/", beside), []byte("x")))
+			require.NoError(b, put(ctx, c, fmt.Sprint("beside/", beside), []byte("x")))
 			took = append(took, time.Since(began))
 		}
 		slices.Sort(took)
@@ -76,7 +77,7 @@ func expire(b *testing.B, s *harness.Server, objects int) {
 		s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket)
 		return bucket.Objects == objects-objects/100+beside || ctx.Err() != nil
 	})
-	must(b, ctx.Err())
+	require.NoError(b, ctx.Err())
 	b.ReportMetric(time.Since(began).Seconds(), "s/pass")
 	b.ReportMetric((processorTime(b, s.PID()) - spent).Seconds(), "cpu-s/pass")
 	b.ReportMetric(float64(len(with)), "puts-beside")

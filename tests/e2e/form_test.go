@@ -8,6 +8,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -24,13 +25,13 @@ func TestFormsOfMinIO(t *testing.T) {
 	s := sharedServer(t)
 	bucket := newBucket(t, s)
 	c, err := minio.New(s.S3[len("http://"):], &minio.Options{Creds: credentials.NewStaticV4(harness.AccessKey, harness.SecretKey, ""), Region: harness.Region})
-	must(t, err)
+	require.NoError(t, err)
 	policy := minio.NewPostPolicy()
-	must(t, policy.SetBucket(bucket))
-	must(t, policy.SetKeyStartsWith("share/"))
-	must(t, policy.SetExpires(time.Now().Add(time.Hour)))
+	require.NoError(t, policy.SetBucket(bucket))
+	require.NoError(t, policy.SetKeyStartsWith("share/"))
+	require.NoError(t, policy.SetExpires(time.Now().Add(time.Hour)))
 	url, fields, err := c.PresignedPostPolicy(t.Context(), policy)
-	must(t, err)
+	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "large.bin")
 	writeFile(t, file, content(1, 3<<20)) // large enough for curl to send Expect: 100-continue
 	args := []string{"-sS", "-w", "%{http_code}", url.String()}
@@ -43,6 +44,6 @@ func TestFormsOfMinIO(t *testing.T) {
 		t.Fatalf("curl printed %s", out)
 	}
 	back := filepath.Join(t.TempDir(), "back.bin")
-	must(t, c.FGetObject(t.Context(), bucket, "share/large.bin", back, minio.GetObjectOptions{}))
+	require.NoError(t, c.FGetObject(t.Context(), bucket, "share/large.bin", back, minio.GetObjectOptions{}))
 	same(t, file, back)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -35,7 +36,7 @@ func checkForwarding(s minioServer, proxy string, roots *x509.CertPool) {
 				return dialer.DialContext(ctx, network, proxy)
 			},
 		}).RoundTrip(r)
-		must(s.t, err)
+		require.NoError(s.t, err)
 		s.t.Cleanup(func() { resp.Body.Close() })
 		if resp.StatusCode != want {
 			s.t.Errorf("%s from %s with %v: %s, want %d", r.Method, from, r.Header, resp.Status, want)
@@ -52,7 +53,7 @@ func checkForwarding(s minioServer, proxy string, roots *x509.CertPool) {
 	// A stream of events never ends, so a proxy that buffers responses would deliver nothing.
 	events := send(inside, s.signed(minioRoot, "GET", strings.TrimSuffix(object, "/file")+"?events=s3:ObjectCreated:*&ping=1", ""), http.StatusOK)
 	_, err := io.ReadFull(events.Body, make([]byte, 1))
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 // TestConsoleUnderASubPath runs the manual's nginx configuration for a console on the host of S3.
@@ -62,7 +63,7 @@ func TestConsoleUnderASubPath(t *testing.T) {
 	origin := "http://" + addr
 	s := startMinIOMode(t, "MINIO_BROWSER_REDIRECT_URL="+origin+"/minio/ui")
 	manual, err := os.ReadFile("../../docs/operations/proxies.md")
-	must(t, err)
+	require.NoError(t, err)
 	location := bytes.Replace(regexp.MustCompile(`location /minio/ui/ {[^}]*}`).Find(manual), []byte("http://127.0.0.1:3903"), []byte(s.Admin), 1)
 	startNginx(t, fmt.Sprintf("server { listen %s; %s location / { proxy_pass %s; proxy_set_header Host $http_host; } }", addr, location, s.S3), addr)
 	s.must(s.signed(minioRoot, "PUT", origin+"/pages", ""))
@@ -70,14 +71,14 @@ func TestConsoleUnderASubPath(t *testing.T) {
 	s.must(s.signed(minioRoot, "PUT", origin+"/pages?policy", `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::pages/*"}}`))
 
 	p := openConsole(t, &harness.Server{Admin: origin + "/minio/ui"})
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(origin), chromedp.WaitVisible("nav a")))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin), chromedp.WaitVisible("nav a")))
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s.Server, "pages") + `/files'`)
 	p.shows("page.html")
 	const useSession = `return (await fetch('/minio/ui/console/me', { headers: { 'X-Hangar-Console': '1' } })).status`
 	if got := p.script(useSession); got != "200" {
 		t.Errorf("the console cannot use its session: %s", got)
 	}
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(origin+"/pages/page.html")))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(origin+"/pages/page.html")))
 	if p.shows("uploaded"); p.script(useSession) == "200" {
 		t.Error("an uploaded page can use the console's session")
 	}
@@ -94,7 +95,7 @@ func TestServiceAccountsShareTheirUsersConsoleTransfers(t *testing.T) {
 		as := []aws.Credentials{minioRoot, account}[i%2]
 		session := s.consoleSession(anyJSON{"accessKeyId": as.AccessKeyID, "secretAccessKey": as.SecretAccessKey})
 		resp, err := http.DefaultClient.Do(session.object("GET", "videos", "long", ""))
-		must(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		if (resp.StatusCode == http.StatusOK) != (i < 16) {
 			t.Errorf("download %d: %s", i+1, resp.Status)

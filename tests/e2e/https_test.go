@@ -18,6 +18,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/shared/cluster/acmecert/acmetest"
 	"hangar.example/hangar.git/tests/harness"
@@ -99,29 +100,29 @@ func TestHTTPSWithALocalCA(t *testing.T) {
 	s.start("HANGAR_TLS_LOCAL=true")
 	caFile := filepath.Join(s.dir, "tls", "ca.crt")
 	ca, err := os.ReadFile(caFile)
-	must(t, err)
+	require.NoError(t, err)
 	conf := &tls.Config{RootCAs: x509.NewCertPool()}
 	conf.RootCAs.AppendCertsFromPEM(ca)
-	must(t, put(s.ctx, sdkOf(clientOf(s.s3, conf), "https://localhost"), "a", []byte("over HTTPS")))
+	require.NoError(t, put(s.ctx, sdkOf(clientOf(s.s3, conf), "https://localhost"), "a", []byte("over HTTPS")))
 	page, leaf, err := fetchPage(s.ctx, clientOf(s.admin, conf), "https://127.0.0.1/console/")
-	must(t, errors.Join(err, containsText(page, "200 OK")))
+	require.NoError(t, errors.Join(err, containsText(page, "200 OK")))
 	block, _ := pem.Decode(ca)
 	for _, der := range [][]byte{block.Bytes, leaf.Raw} {
-		must(t, containsText(strings.ReplaceAll(s.Output(), ":", ""), fmt.Sprintf("%X", sha256.Sum256(der))))
+		require.NoError(t, containsText(strings.ReplaceAll(s.Output(), ":", ""), fmt.Sprintf("%X", sha256.Sum256(der))))
 	}
-	must(t, containsText(s.Output(), "export AWS_CA_BUNDLE="+shell.Path(caFile)))
-	must(t, containsText(s.hangar("key", "env", harness.AccessKey), "export AWS_CA_BUNDLE='"+caFile))
+	require.NoError(t, containsText(s.Output(), "export AWS_CA_BUNDLE="+shell.Path(caFile)))
+	require.NoError(t, containsText(s.hangar("key", "env", harness.AccessKey), "export AWS_CA_BUNDLE='"+caFile))
 
-	must(t, containsText(s.hangar("bucket", "list"), harness.Bucket))
+	require.NoError(t, containsText(s.hangar("bucket", "list"), harness.Bucket))
 	s.hangar("k2v", "insert", harness.Bucket, "partition", "sort", "value")
 	s.hangar("health", "http://"+s.admin+"/health") // the health check of the image
 
 	for _, addr := range []string{s.s3, s.k2v, s.web, s.admin} {
 		page, _, err := fetchPage(s.ctx, http.DefaultClient, "http://"+addr)
-		must(t, errors.Join(err, containsText(page, "400 Bad Request\nThis port serves HTTPS, but the request was plain HTTP. Use https://"+addr)))
+		require.NoError(t, errors.Join(err, containsText(page, "400 Bad Request\nThis port serves HTTPS, but the request was plain HTTP. Use https://"+addr)))
 	}
 	_, err = get(s.ctx, harness.SDK("http://"+s.s3), "a")
-	must(t, containsText(fmt.Sprint(err), "InvalidRequest: This port serves HTTPS"))
+	require.NoError(t, containsText(fmt.Sprint(err), "InvalidRequest: This port serves HTTPS"))
 
 	s.Kill()
 	s.start("HANGAR_TLS_LOCAL=true")
@@ -207,7 +208,7 @@ func TestTwoGatewaysShareAndRenewACertificate(t *testing.T) {
 			return nil
 		})
 	}
-	must(t, put(ctx, sdkOf(clientOf(s3Addrs[0], conf), "https://"+domain), "a", []byte("over HTTPS")))
+	require.NoError(t, put(ctx, sdkOf(clientOf(s3Addrs[0], conf), "https://"+domain), "a", []byte("over HTTPS")))
 	orders := pebble.Orders()
 	for i := 1; i < len(orders); i++ {
 		if gap := orders[i].Sub(orders[i-1]); gap < lifetime/3 {

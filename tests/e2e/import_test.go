@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -52,7 +53,7 @@ func moveFrom(t *testing.T, at string, to *harness.Server, exit int, bucket stri
 func written(ctx context.Context, t *testing.T, c *s3.Client, bucket, key string) time.Time {
 	t.Helper()
 	out, err := c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
-	must(t, err)
+	require.NoError(t, err)
 	return *out.LastModified
 }
 
@@ -61,10 +62,10 @@ func history(ctx context.Context, t *testing.T, c *s3.Client, bucket string) str
 	t.Helper()
 	var seen strings.Builder
 	out, err := c.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	for _, v := range out.Versions {
 		tags, err := c.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{Bucket: &bucket, Key: v.Key, VersionId: v.VersionId})
-		must(t, err)
+		require.NoError(t, err)
 		fmt.Fprint(&seen, *v.Key, " ", *v.ETag, " ", *v.IsLatest)
 		for _, tag := range tags.TagSet {
 			fmt.Fprint(&seen, " ", *tag.Key, "=", *tag.Value)
@@ -84,29 +85,29 @@ func TestImport(t *testing.T) {
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	_, err := old.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket,
 		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
-	must(t, err)
+	require.NoError(t, err)
 	put := func(c *s3.Client, key, body string) {
 		t.Helper()
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body),
 			ContentType: aws.String("text/x"), Metadata: map[string]string{"of": body}, Tagging: aws.String("v=" + body)})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for _, v := range []string{"1", "2", "3"} {
 		put(old, "kept", v)
 		put(old, "deleted", v)
 	}
 	_, err = old.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: aws.String("deleted")})
-	must(t, err)
+	require.NoError(t, err)
 	upload, err := old.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: aws.String("parts")})
-	must(t, err)
+	require.NoError(t, err)
 	done := &types.CompletedMultipartUpload{}
 	for n := int32(1); n <= 2; n++ {
 		part, err := old.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: aws.String("parts"), UploadId: upload.UploadId, PartNumber: &n, Body: bytes.NewReader(make([]byte, 5<<20+int(n)))})
-		must(t, err)
+		require.NoError(t, err)
 		done.Parts = append(done.Parts, types.CompletedPart{PartNumber: aws.Int32(n), ETag: part.ETag})
 	}
 	_, err = old.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: aws.String("parts"), UploadId: upload.UploadId, MultipartUpload: done})
-	must(t, err)
+	require.NoError(t, err)
 
 	if got := moveIn(t, to, bucket); got != (moved{Objects: 8, Copied: 8}) {
 		t.Errorf("%+v", got)
@@ -143,7 +144,7 @@ func TestImport(t *testing.T) {
 func inFront(t *testing.T, of string, pass func(*http.Request) bool) (at string) {
 	t.Helper()
 	to, err := url.Parse(of)
-	must(t, err)
+	require.NoError(t, err)
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(to)
 		r.Out.Host = r.In.Host // the Host header is signed
@@ -167,15 +168,15 @@ func TestImportResumes(t *testing.T) {
 	ctx, bucket := harness.Context(t), newBucket(t, from)
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	upload, err := old.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: aws.String("large")})
-	must(t, err)
+	require.NoError(t, err)
 	done := &types.CompletedMultipartUpload{}
 	for n := int32(1); n <= 3; n++ {
 		part, err := old.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: aws.String("large"), UploadId: upload.UploadId, PartNumber: &n, Body: bytes.NewReader(bytes.Repeat([]byte{byte(n)}, 5<<20))})
-		must(t, err)
+		require.NoError(t, err)
 		done.Parts = append(done.Parts, types.CompletedPart{PartNumber: aws.Int32(n), ETag: part.ETag})
 	}
 	_, err = old.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: aws.String("large"), UploadId: upload.UploadId, MultipartUpload: done})
-	must(t, err)
+	require.NoError(t, err)
 
 	var closed atomic.Bool
 	var uploaded atomic.Int32
@@ -200,7 +201,7 @@ func TestImportResumes(t *testing.T) {
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write", "--owner")
 	for _, key := range []string{"large", "mine"} {
 		_, err := now.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("changed here")})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	if got := moveIn(t, to, bucket); got != (moved{Objects: 1, ChangedInTarget: 1, OnlyInTarget: 1}) {
 		t.Errorf("what was changed in the target: %+v", got)
@@ -210,7 +211,7 @@ func TestImportResumes(t *testing.T) {
 		t.Errorf("told to overwrite and delete: %+v", got)
 	}
 	lines, err := os.ReadFile(report)
-	must(t, err)
+	require.NoError(t, err)
 	for _, want := range []string{",large,", ",copied,", ",mine,", ",deleted from the target,"} {
 		if !strings.Contains(string(lines), want) {
 			t.Errorf("the report has no %q:\n%s", want, lines)
@@ -229,7 +230,7 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 	ctx, bucket, key := harness.Context(t), newBucket(t, from), "k"
 	old, now := harness.SDK(from.S3), harness.SDK(to.S3)
 	_, err := old.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("old")})
-	must(t, err)
+	require.NoError(t, err)
 	reading, written := make(chan struct{}, 1), make(chan struct{})
 	source := inFront(t, from.S3, func(r *http.Request) bool {
 		if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/"+key) && !r.URL.Query().Has("tagging") {
@@ -247,13 +248,13 @@ func TestImportKeepsConcurrentWrites(t *testing.T) {
 	}
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write")
 	_, err = now.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader("new")})
-	must(t, err)
+	require.NoError(t, err)
 	close(written)
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 0 {
 		t.Errorf("exit %d, %v\n%s", exit, err, p.Output())
 	}
 	out, err := now.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
-	must(t, err)
+	require.NoError(t, err)
 	defer out.Body.Close()
 	if body, err := io.ReadAll(out.Body); err != nil || string(body) != "new" {
 		t.Errorf("it has %q, %v", body, err)
@@ -267,13 +268,13 @@ func TestSourceTime(t *testing.T) {
 	s := sharedServer(t)
 	ctx, bucket := harness.Context(t), newBucket(t, s)
 	var key struct{ AccessKeyID, SecretAccessKey string }
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "key", "create", t.Name(), "--json")), &key))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "key", "create", t.Name(), "--json")), &key))
 	hangarOn(t, s, 0, "bucket", "allow", bucket, key.AccessKeyID, "--read", "--write")
 	then := time.Date(2011, 2, 3, 4, 5, 6, 0, time.UTC)
 	for who, c := range map[string]*s3.Client{"owner": harness.SDK(s.S3), "writer": harness.SDKWithKey(s.S3, key.AccessKeyID, key.SecretAccessKey)} {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &who, Body: strings.NewReader("x")},
 			s3.WithAPIOptions(smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", then.Format(time.RFC3339Nano))))
-		must(t, err)
+		require.NoError(t, err)
 		if got := written(ctx, t, c, bucket, who); got.Equal(then) != (who == "owner") {
 			t.Errorf("%s: %v", who, got)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -23,15 +24,15 @@ func TestImportReportsDecryptedObjects(t *testing.T) {
 	ctx, c, bucket := t.Context(), harness.SDK(source.S3), newBucket(t, source)
 	for name, size := range map[string]int{"small": 100, "large": 3 << 20} {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &name, Body: bytes.NewReader(make([]byte, size))})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	upload, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: aws.String("parts")})
-	must(t, err)
+	require.NoError(t, err)
 	part, err := c.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: upload.Key, UploadId: upload.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("part")})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: upload.Key, UploadId: upload.UploadId,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{ETag: part.ETag, PartNumber: aws.Int32(1)}}}})
-	must(t, err)
+	require.NoError(t, err)
 
 	const warning = "without the encryption that the source had: "
 	plain, sealed := harness.Start(t), harness.Start(t, "HANGAR_SEAL_KEY_FILE="+key)

@@ -21,6 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -57,7 +58,7 @@ func importDrives(t *testing.T, program string, drives int, lost []int) {
 	want := states(ctx, t, c, plain) + states(ctx, t, c, locked)
 	p.Stop()
 	for _, n := range lost {
-		must(t, os.RemoveAll(fmt.Sprintf("%s/disk%d", dir, n)))
+		require.NoError(t, os.RemoveAll(fmt.Sprintf("%s/disk%d", dir, n)))
 	}
 
 	copyAll := func(exit int, why string) (all []moved) {
@@ -120,11 +121,11 @@ func startMinIO(ctx context.Context, t *testing.T, program, drives string) (*har
 // multipart and locked.
 func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked string) {
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &plain})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &locked, ObjectLockEnabledForBucket: aws.Bool(true)})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.PutBucketTagging(ctx, &s3.PutBucketTaggingInput{Bucket: &plain, Tagging: &types.Tagging{TagSet: []types.Tag{{Key: aws.String("x"), Value: aws.String("y")}}}})
-	must(t, err)
+	require.NoError(t, err)
 	put := func(bucket, key, body string, more ...func(*s3.PutObjectInput)) {
 		t.Helper()
 		in := &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body), ContentType: aws.String("text/x")}
@@ -132,7 +133,7 @@ func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked st
 			f(in)
 		}
 		_, err := c.PutObject(ctx, in)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	sealed := func(in *s3.PutObjectInput) { in.ServerSideEncryption = types.ServerSideEncryptionAes256 }
 	long := strings.Repeat("a line of text\n", 200_000)
@@ -150,7 +151,7 @@ func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked st
 	put(locked, "k", "1")
 	put(locked, "k", long)
 	_, err = c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &locked, Key: aws.String("k")})
-	must(t, err)
+	require.NoError(t, err)
 	put(locked, "k", "3", func(in *s3.PutObjectInput) {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockModeGovernance, aws.Time(time.Now().Add(time.Hour))
 		in.ObjectLockLegalHoldStatus = types.ObjectLockLegalHoldStatusOn
@@ -160,26 +161,26 @@ func fillMinIO(ctx context.Context, t *testing.T, c *s3.Client, plain, locked st
 // fillTorn writes three versions of one object.
 func fillTorn(ctx context.Context, t *testing.T, c *s3.Client, bucket string) {
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
-	must(t, err)
+	require.NoError(t, err)
 	for _, size := range []int{1, 3 << 20, 3} {
 		_, err = c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: aws.String("whole"), Body: bytes.NewReader(make([]byte, size))})
-		must(t, err)
+		require.NoError(t, err)
 	}
 }
 
 func inParts(ctx context.Context, t *testing.T, c *s3.Client, bucket, key string, seal types.ServerSideEncryption) {
 	upload, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key, ServerSideEncryption: seal})
-	must(t, err)
+	require.NoError(t, err)
 	done := &types.CompletedMultipartUpload{}
 	for _, n := range []int32{2, 5} { // part numbers may have gaps
 		part, err := c.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: &key, UploadId: upload.UploadId, PartNumber: &n, Body: bytes.NewReader(make([]byte, 5<<20+int(n)))})
-		must(t, err)
+		require.NoError(t, err)
 		done.Parts = append(done.Parts, types.CompletedPart{PartNumber: &n, ETag: part.ETag})
 	}
 	_, err = c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: &key, UploadId: upload.UploadId, MultipartUpload: done})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // states describes each version in a bucket: its id, content hash, metadata, tags and Object Lock
@@ -187,17 +188,17 @@ func inParts(ctx context.Context, t *testing.T, c *s3.Client, bucket, key string
 func states(ctx context.Context, t *testing.T, c *s3.Client, bucket string) string {
 	t.Helper()
 	out, err := c.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	var all strings.Builder
 	for _, v := range out.Versions {
 		o, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: v.Key, VersionId: v.VersionId})
-		must(t, err)
+		require.NoError(t, err)
 		sum := md5.New()
 		_, err = io.Copy(sum, o.Body)
-		must(t, err)
+		require.NoError(t, err)
 		o.Body.Close()
 		tags, err := c.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{Bucket: &bucket, Key: v.Key, VersionId: v.VersionId})
-		must(t, err)
+		require.NoError(t, err)
 		var set []string
 		for _, tag := range tags.TagSet {
 			set = append(set, *tag.Key+"="+*tag.Value)
@@ -221,8 +222,8 @@ func spoil(t *testing.T, dir, bucket string) {
 	}
 	for _, file := range files {
 		b, err := os.ReadFile(file)
-		must(t, err)
+		require.NoError(t, err)
 		b[len(b)-1] ^= 1
-		must(t, os.WriteFile(file, b, 0o600))
+		require.NoError(t, os.WriteFile(file, b, 0o600))
 	}
 }

@@ -16,6 +16,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -23,21 +24,21 @@ import (
 func (v *minioVolume) downgrade(object, content string) {
 	t := v.t
 	folders, err := glob.In(v.dir, "d*/"+object)
-	must(t, err)
+	require.NoError(t, err)
 	var distribution []int
 	for _, folder := range folders {
 		meta, err := os.ReadFile(folder + "/xl.meta")
-		must(t, err)
+		require.NoError(t, err)
 		_, after, _ := bytes.Cut(meta, []byte("EcIndex"))
 		distribution = append(distribution, int(after[0]))
 	}
 	type m = map[string]any
 	for i, folder := range folders {
 		parts, err := glob.In(folder, "*/part.1")
-		must(t, err)
-		must(t, os.Rename(parts[0], folder+"/part.1"))
-		must(t, os.Remove(filepath.Dir(parts[0])))
-		must(t, os.Remove(folder+"/xl.meta"))
+		require.NoError(t, err)
+		require.NoError(t, os.Rename(parts[0], folder+"/part.1"))
+		require.NoError(t, os.Remove(filepath.Dir(parts[0])))
+		require.NoError(t, os.Remove(folder+"/xl.meta"))
 		text, err := json.Marshal(m{
 			"version": "1.0.1", "format": "xl", "stat": m{"size": len(content), "modTime": "2019-03-04T05:06:07.5Z"},
 			"meta": m{"etag": fmt.Sprintf("%x", md5.Sum([]byte(content))), "content-type": "text/old", "X-Amz-Meta-Year": "2019"},
@@ -45,8 +46,8 @@ func (v *minioVolume) downgrade(object, content string) {
 				"distribution": distribution, "checksum": []m{{"name": "part.1", "algorithm": "highwayhash256S"}}},
 			"parts": []m{{"number": 1, "size": len(content), "actualSize": len(content)}},
 		})
-		must(t, err)
-		must(t, os.WriteFile(folder+"/xl.json", text, 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(folder+"/xl.json", text, 0o600))
 	}
 }
 
@@ -61,11 +62,11 @@ func TestImportDriveFormats(t *testing.T) {
 	v.admin("mb m/plain m/versioned")
 	p.Stop()
 	formats, err := glob.In(v.dir, "d*/.minio.sys/format.json")
-	must(t, err)
+	require.NoError(t, err)
 	for _, file := range formats { // MinIO reads xl.json only on drives with the old format.json
 		text, err := os.ReadFile(file)
-		must(t, err)
-		must(t, os.WriteFile(file, bytes.Replace(text, []byte("SIPMOD+PARITY"), []byte("CRCMOD"), 1), 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(file, bytes.Replace(text, []byte("SIPMOD+PARITY"), []byte("CRCMOD"), 1), 0o600))
 	}
 	p = v.startMinIO()
 	v.put("plain", "old", long)
@@ -75,7 +76,7 @@ func TestImportDriveFormats(t *testing.T) {
 		key := fmt.Sprint("replaced-", i)
 		v.put("plain", key, long[:1000+i%2*1_500_000])
 		_, err := v.root.CopyObject(v.ctx, &s3.CopyObjectInput{Bucket: bucket, Key: &key, CopySource: aws.String("plain/" + key), MetadataDirective: types.MetadataDirectiveReplace, ContentType: aws.String("text/new")})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	v.put("plain", "~etag-of-a-replica", long, s3.WithAPIOptions(smithyhttp.SetHeaderValue("X-Minio-Source-Etag", strings.Repeat("ab", 16))))
 	p.Stop()
@@ -112,9 +113,9 @@ func TestImportDriveFormats(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	for _, stray := range []string{"/d3/plain/folder/copied-in.txt", "/d1/plain/orphan/part.1", "/d2/beside-the-buckets"} {
-		must(t, os.MkdirAll(filepath.Dir(v.dir+stray), 0o700))
-		must(t, os.WriteFile(v.dir+stray, nil, 0o600))
+		require.NoError(t, os.MkdirAll(filepath.Dir(v.dir+stray), 0o700))
+		require.NoError(t, os.WriteFile(v.dir+stray, nil, 0o600))
 		v.hangar(6, stray, "import", v.drives, "--data", to.Dir)
-		must(t, os.Remove(v.dir+stray))
+		require.NoError(t, os.Remove(v.dir+stray))
 	}
 }

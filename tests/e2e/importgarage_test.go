@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -29,7 +30,7 @@ type garageNode struct {
 
 func startGarage(t *testing.T) *garageNode {
 	program, dir, addr := harness.Program(t, "garage"), t.TempDir(), []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
-	must(t, os.WriteFile(dir+"/garage.toml", fmt.Appendf(nil, `metadata_dir = %q
+	require.NoError(t, os.WriteFile(dir+"/garage.toml", fmt.Appendf(nil, `metadata_dir = %q
 data_dir = %q
 db_engine = "sqlite"
 replication_factor = 1
@@ -52,7 +53,7 @@ rpc_public_addr = %[8]q
 
 func (g *garageNode) await(done func() bool) {
 	for ctx := harness.Context(g.t); !done(); time.Sleep(20 * time.Millisecond) {
-		must(g.t, ctx.Err())
+		require.NoError(g.t, ctx.Err())
 	}
 }
 
@@ -61,7 +62,7 @@ type garageRecord struct{ ID, AccessKeyID, SecretAccessKey string }
 
 func (g *garageNode) post(operation, body string, args ...any) (out garageRecord) {
 	g.t.Helper()
-	must(g.t, harness.AdminCall(g.admin, "POST", "/v2/"+operation, json.RawMessage(fmt.Sprintf(body, args...)), &out))
+	require.NoError(g.t, harness.AdminCall(g.admin, "POST", "/v2/"+operation, json.RawMessage(fmt.Sprintf(body, args...)), &out))
 	return out
 }
 
@@ -71,7 +72,7 @@ func (k garageRecord) s3(endpoint string) *s3.Client {
 
 func (k garageRecord) items(t *testing.T, endpoint string) *k2v.Client {
 	c, err := k2v.New(k2v.Options{Endpoint: endpoint, Region: "garage", Bucket: "backup", AccessKeyID: k.AccessKeyID, SecretAccessKey: k.SecretAccessKey})
-	must(t, err)
+	require.NoError(t, err)
 	return c
 }
 
@@ -88,14 +89,14 @@ func garageView(t *testing.T, at *garageNode, keys ...garageRecord) (view string
 				Permissions                 struct{ Read, Write, Owner bool }
 			}
 		}
-		must(t, harness.AdminCall(at.admin, "GET", "/v2/GetKeyInfo?id="+k.AccessKeyID, nil, &info))
+		require.NoError(t, harness.AdminCall(at.admin, "GET", "/v2/GetKeyInfo?id="+k.AccessKeyID, nil, &info))
 		var lines []string
 		for _, b := range info.Buckets {
 			var more struct {
 				WebsiteAccess bool
 				Quotas        struct{ MaxSize, MaxObjects int64 }
 			}
-			must(t, harness.AdminCall(at.admin, "GET", "/v2/GetBucketInfo?id="+b.ID, nil, &more))
+			require.NoError(t, harness.AdminCall(at.admin, "GET", "/v2/GetBucketInfo?id="+b.ID, nil, &more))
 			line := fmt.Sprint(b.GlobalAliases, b.LocalAliases, b.Permissions, more)
 			if head, err := k.s3(at.s3).HeadObject(ctx, &s3.HeadObjectInput{Bucket: &append(append(b.GlobalAliases, b.LocalAliases...), b.ID)[0], Key: aws.String("file")}); err == nil {
 				line += *head.ETag
@@ -129,11 +130,11 @@ func TestImportFromGarage(t *testing.T) {
 	put := func(c *s3.Client, bucket, body string) {
 		t.Helper()
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: aws.String("file"), Body: strings.NewReader(body), ACL: types.ObjectCannedACLPublicRead})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for _, k := range []garageRecord{anna, bert} {
 		_, err := k.s3(g.s3).CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("backup")})
-		must(t, err)
+		require.NoError(t, err)
 		put(k.s3(g.s3), "backup", k.AccessKeyID)
 	}
 	for _, b := range []garageRecord{site, nameless} {
@@ -146,12 +147,12 @@ func TestImportFromGarage(t *testing.T) {
 	g.post("UpdateBucket?id="+site.ID, `{"quotas":{"maxSize":1,"maxObjects":7},"websiteAccess":{"enabled":true,"indexDocument":"file"}}`)
 	_, err := anna.s3(g.s3).PutBucketCors(ctx, &s3.PutBucketCorsInput{Bucket: &site.ID, CORSConfiguration: &types.CORSConfiguration{
 		CORSRules: []types.CORSRule{{AllowedOrigins: []string{"https://example.org"}, AllowedMethods: []string{"GET"}}}}})
-	must(t, err)
+	require.NoError(t, err)
 	date := time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 	_, err = anna.s3(g.s3).PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: &site.ID, LifecycleConfiguration: &types.BucketLifecycleConfiguration{
 		Rules: []types.LifecycleRule{{Status: "Enabled", Expiration: &types.LifecycleExpiration{Date: &date},
 			Filter: &types.LifecycleRuleFilter{And: &types.LifecycleRuleAndOperator{Prefix: aws.String("tmp/"), ObjectSizeGreaterThan: aws.Int64(5)}}}}}})
-	must(t, err)
+	require.NoError(t, err)
 	write := func(endpoint, key, value string, replace bool) {
 		t.Helper()
 		c, in := anna.items(t, endpoint), k2v.Insert{PartitionKey: "inbox", SortKey: key, Value: []byte(value), Delete: value == "-"}
@@ -160,7 +161,7 @@ func TestImportFromGarage(t *testing.T) {
 				in.Token = item.Token
 			}
 		}
-		must(t, c.InsertBatch(ctx, []k2v.Insert{in}))
+		require.NoError(t, c.InsertBatch(ctx, []k2v.Insert{in}))
 	}
 	for _, item := range []string{"a=1", "b=1", "b=2", "c=1", "ü /="} {
 		key, value, _ := strings.Cut(item, "=")
@@ -172,7 +173,7 @@ func TestImportFromGarage(t *testing.T) {
 	})
 
 	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/operations/garage.md"))
-	must(t, err)
+	require.NoError(t, err)
 	steps := regexp.MustCompile("(?s)```sh(.*?)```").FindAllStringSubmatch(string(page), -1)
 	run := func(on *harness.Server, exit int, want, script string) {
 		t.Helper()
@@ -192,7 +193,7 @@ func TestImportFromGarage(t *testing.T) {
 	run(to, 0, "4 K2V items copied", steps[0][1])
 	compare()
 	rules, err := anna.s3(to.S3).GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: aws.String("www.example.org")})
-	if must(t, err); !rules.Rules[0].Expiration.Date.Equal(date) || *rules.Rules[0].Filter.And.Prefix != "tmp/" {
+	if require.NoError(t, err); !rules.Rules[0].Expiration.Date.Equal(date) || *rules.Rules[0].Filter.And.Prefix != "tmp/" {
 		t.Errorf("lifecycle rules: %+v", rules.Rules)
 	}
 
@@ -215,7 +216,7 @@ func TestImportFromGarage(t *testing.T) {
 	run(to, 0, "Differs: permission write for "+anna.AccessKeyID, withoutK2V+" --accept-missing")
 	run(to, 4, "GARAGE_ADMIN_TOKEN", "export GARAGE_ADMIN_TOKEN=wrong; "+withoutK2V)
 	var keys []garageRecord
-	if must(t, harness.AdminCall(g.admin, "GET", "/v2/ListKeys", nil, &keys)); len(keys) != 3 {
+	if require.NoError(t, harness.AdminCall(g.admin, "GET", "/v2/ListKeys", nil, &keys)); len(keys) != 3 {
 		t.Errorf("Garage is left with the keys %v", keys)
 	}
 

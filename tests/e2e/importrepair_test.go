@@ -7,6 +7,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -16,12 +17,12 @@ func TestImportOverwriteRepairsCorruptCopies(t *testing.T) {
 	source, plain, versioned := harness.SDK(from.S3), newBucket(t, from), newBucket(t, from)
 	_, err := source.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &versioned,
 		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
-	must(t, err)
+	require.NoError(t, err)
 	bodies := map[string][]byte{plain: content(1, 2<<20), versioned: content(2, 2<<20)}
 	for bucket, corrupt := range bodies {
 		for key, body := range map[string][]byte{"corrupt": corrupt, "intact": content(3, 100_000)} {
 			_, err := source.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: bytes.NewReader(body)})
-			must(t, err)
+			require.NoError(t, err)
 		}
 		moveIn(t, to, bucket)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -31,7 +32,7 @@ func TestImportMadeUpETags(t *testing.T) {
 		at := time.Now().Add(-ago).UTC().Format(time.RFC3339Nano) // listings have a resolution of one second
 		_, err := harness.SDK(store.S3).PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body)},
 			s3.WithAPIOptions(smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", at)))
-		must(t, err)
+		require.NoError(t, err)
 	}
 	put(from, "a", "first", 3*time.Hour)
 	put(from, "b", "first", 3*time.Hour)
@@ -65,25 +66,25 @@ func TestImportBackToMadeUpETags(t *testing.T) {
 	ctx, bucket := harness.Context(t), newBucket(t, old)
 	source, target := harness.SDK(from.S3), harness.SDK(old.S3)
 	_, err := source.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	for key, size := range map[string]int{"large": 1 << 20, "small": 5} {
 		_, err = source.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(strings.Repeat("x", size))})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	parts := "parts"
 	up, err := source.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &parts})
-	must(t, err)
+	require.NoError(t, err)
 	part, err := source.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: &parts, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("part")})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = source.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: &parts, UploadId: up.UploadId,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: part.ETag}}}})
-	must(t, err)
+	require.NoError(t, err)
 	if got, want := moveFrom(t, sealing(t, old.S3), from, 0, bucket, "--s3", from.S3, "--back"), (moved{Objects: 3, Copied: 3}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	for _, key := range []string{"large", "small", parts} {
 		_, err := target.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
-		must(t, err)
+		require.NoError(t, err)
 	}
 }
 
@@ -92,7 +93,7 @@ func TestImportBackToMadeUpETags(t *testing.T) {
 func sealing(t *testing.T, store string) string {
 	t.Helper()
 	at, err := url.Parse(store)
-	must(t, err)
+	require.NoError(t, err)
 	tag := regexp.MustCompile(`("|&quot;)[0-9a-f]{32}`)
 	other := func(text []byte) []byte {
 		return tag.ReplaceAllFunc(text, func(s []byte) []byte { s = slices.Clone(s); slices.Reverse(s[len(s)-32:]); return s })

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/middleware"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -22,12 +23,12 @@ import (
 func told(ctx context.Context, t *testing.T, c *s3.Client, bucket, key string) string {
 	t.Helper()
 	head, err := c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key})
-	must(t, err)
+	require.NoError(t, err)
 	tags, err := c.GetObjectTagging(ctx, &s3.GetObjectTaggingInput{Bucket: &bucket, Key: &key})
-	must(t, err)
+	require.NoError(t, err)
 	head.ResultMetadata = middleware.Metadata{}
 	text, err := json.Marshal([]any{head, tags.TagSet})
-	must(t, err)
+	require.NoError(t, err)
 	return string(text)
 }
 
@@ -50,7 +51,7 @@ func TestImportSmall(t *testing.T) {
 			in.Tagging = aws.String("a=b%20c&d=")
 		}
 		_, err := old.PutObject(ctx, in)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	var mu sync.Mutex
 	asked := map[string]int{}

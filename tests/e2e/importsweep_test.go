@@ -25,6 +25,7 @@ import (
 
 	"hangar.example/hangar.git/internal/faultsweep"
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -39,7 +40,7 @@ func TestImportFaultSweep(t *testing.T) {
 		runs++
 		ctx, bucket := harness.Context(t), fmt.Sprintf("sweep-%d-%d", to.PID(), runs)
 		_, err := old.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
-		must(t, err)
+		require.NoError(t, err)
 		fillSuspended(ctx, t, old, bucket, "x")
 		running, kill := context.WithCancel(ctx)
 		defer kill()
@@ -60,7 +61,7 @@ func TestImportFaultSweep(t *testing.T) {
 // faultyProxy announces each request to the injector, and acts out the fault.
 func faultyProxy(t *testing.T, in *faultsweep.Injector, side, endpoint string, kill func()) string {
 	backend, err := url.Parse(endpoint)
-	must(t, err)
+	require.NoError(t, err)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		proxy, content := httputil.NewSingleHostReverseProxy(backend), strings.HasSuffix(r.URL.Path, "/k") && !r.URL.Query().Has("tagging")
 		faults := []faultsweep.Fault{faultsweep.Kill, faultsweep.Unavailable}
@@ -104,22 +105,22 @@ func fillSuspended(ctx context.Context, t *testing.T, c *s3.Client, bucket, body
 	keepVersions(ctx, t, c, bucket)
 	for i := range 2 {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: aws.String("k"), Body: strings.NewReader(fmt.Sprint(body, i))})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	letters(ctx, t, c, bucket, "k", "-c")
 	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: &bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{
 		Rules: []types.LifecycleRule{{ID: aws.String("old"), Status: "Enabled", Filter: &types.LifecycleRuleFilter{},
 			NoncurrentVersionExpiration: &types.NoncurrentVersionExpiration{NoncurrentDays: aws.Int32(30)}}}}})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: "Suspended"}})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 func suspendedState(ctx context.Context, t *testing.T, c *s3.Client, bucket string) string {
 	versioning, err := c.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	rules, err := c.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	return fmt.Sprint(states(ctx, t, c, bucket), versioning.Status, *rules.Rules[0].NoncurrentVersionExpiration.NoncurrentDays)
 }
 
@@ -132,29 +133,29 @@ func (v *minioVolume) spoilFiles(in *faultsweep.Injector, step string) (reached,
 			faults = append(faults, faultsweep.MissingFile, faultsweep.IOError, faultsweep.Kill)
 		}
 		files, err := glob.In(v.drives, pattern)
-		must(v.t, err)
+		require.NoError(v.t, err)
 		for _, file := range files {
 			fault := in.At(step+" "+pattern, faults...)
 			if fault == faultsweep.None {
 				continue
 			}
 			content, err := os.ReadFile(file)
-			must(v.t, errors.Join(err, os.Rename(file, v.mc+"/intact")))
+			require.NoError(v.t, errors.Join(err, os.Rename(file, v.mc+"/intact")))
 			switch fault {
 			case faultsweep.FlippedByte:
 				content[len(content)/2] ^= 1
-				must(v.t, os.WriteFile(file, content, 0o600))
+				require.NoError(v.t, os.WriteFile(file, content, 0o600))
 			case faultsweep.IOError:
-				must(v.t, os.Symlink(file, file))
+				require.NoError(v.t, os.Symlink(file, file))
 			case faultsweep.Kill:
 				harness.Command(v.t, nil, "mkfifo", file)
 				reached = func() {
 					pipe, err := os.OpenFile(file, os.O_WRONLY, 0)
-					must(v.t, err)
+					require.NoError(v.t, err)
 					v.t.Cleanup(func() { pipe.Close() })
 				}
 			}
-			return reached, func() { must(v.t, os.Rename(v.mc+"/intact", file)) }
+			return reached, func() { require.NoError(v.t, os.Rename(v.mc+"/intact", file)) }
 		}
 	}
 	return nil, nil
@@ -163,7 +164,7 @@ func (v *minioVolume) spoilFiles(in *faultsweep.Injector, step string) (reached,
 // copyOfVolume returns a volume with a copy of the files of v.
 func (v *minioVolume) copyOfVolume(t *testing.T) *minioVolume {
 	other := newMinIOVolume(t, filepath.Base(v.drives))
-	must(t, os.CopyFS(other.dir, os.DirFS(v.dir)))
+	require.NoError(t, os.CopyFS(other.dir, os.DirFS(v.dir)))
 	return other
 }
 
@@ -215,9 +216,9 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 	t.Run("never copied", func(t *testing.T) {
 		v := original.copyOfVolume(t)
 		parts, err := glob.In(v.drives, "docs/k/*/part.1")
-		must(t, errors.Join(err, os.Rename(parts[0], v.mc+"/part")))
+		require.NoError(t, errors.Join(err, os.Rename(parts[0], v.mc+"/part")))
 		v.awaitLog(v.startHangar("HANGAR_MINIO_TAKEOVER=partial"), hangarReady)
-		must(t, os.Rename(v.mc+"/part", parts[0]))
+		require.NoError(t, os.Rename(v.mc+"/part", parts[0]))
 		v.hangar(6, "was never copied", "minio", "cleanup", "--yes", "--accept-missing")
 		v.hangar(0, "", "import", v.drives, "docs")
 		check(v)
@@ -238,12 +239,12 @@ func TestTakeoverSecondAttempts(t *testing.T) {
 		v.admin("admin user add m anna anna-secret\nadmin group add m former anna\nadmin group disable m former\nrm --force --versions m/docs/k")
 		_, err := v.root.PutBucketPolicy(v.ctx, &s3.PutBucketPolicyInput{Bucket: aws.String("docs"),
 			Policy: aws.String(`{"Statement":{"Effect":"Allow","Principal":{"AWS":"anna"},"Action":"s3:*","Resource":"arn:aws:s3:::docs/*"}}`)})
-		must(t, err)
+		require.NoError(t, err)
 		v.hangar(0, "3 versions copied, and deleted", "minio", "cleanup", "--dry-run", "--accept-missing")
 		p.Stop()
 		file := v.drives + "/.hangar/takeover.json"
 		state, err := os.ReadFile(file)
-		must(t, errors.Join(err, os.WriteFile(file, bytes.Replace(state, []byte("audited"), []byte("unknown"), 1), 0o600)))
+		require.NoError(t, errors.Join(err, os.WriteFile(file, bytes.Replace(state, []byte("audited"), []byte("unknown"), 1), 0o600)))
 		v.awaitLog(v.awaitLog(v.startHangar(), "anna (group former)"), "than they did in MinIO: docs")
 		v.hangar(6, "perhaps never copied", "minio", "cleanup", "--yes", "--accept-missing")
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -24,7 +25,7 @@ import (
 func reticent(t *testing.T, of, hide string, subresources ...string) (at string, refuse *atomic.Int32) {
 	t.Helper()
 	to, err := url.Parse(of)
-	must(t, err)
+	require.NoError(t, err)
 	refuse = &atomic.Int32{}
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(to); r.Out.Host = r.In.Host },
@@ -55,12 +56,12 @@ func letters(ctx context.Context, t *testing.T, c *s3.Client, bucket, key, all s
 	for _, l := range strings.Split(all, "") {
 		if l == "-" {
 			out, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
-			must(t, err)
+			require.NoError(t, err)
 			ids = append(ids, *out.VersionId)
 			continue
 		}
 		out, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(l), Tagging: aws.String("is=" + l)})
-		must(t, err)
+		require.NoError(t, err)
 		ids = append(ids, aws.ToString(out.VersionId))
 	}
 	return ids
@@ -70,7 +71,7 @@ func keepVersions(ctx context.Context, t *testing.T, c *s3.Client, bucket string
 	t.Helper()
 	_, err := c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket,
 		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // TestImportAsksForVersions checks that a source is not treated as unversioned when
@@ -130,9 +131,9 @@ func TestImportDetectsHiddenTagsAndLocks(t *testing.T) {
 
 	locked := bucket + "-locked"
 	_, err := old.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &locked, ObjectLockEnabledForBucket: aws.Bool(true)})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = old.PutObject(ctx, &s3.PutObjectInput{Bucket: &locked, Key: aws.String("held"), Body: strings.NewReader("x"), ObjectLockLegalHoldStatus: types.ObjectLockLegalHoldStatusOn})
-	must(t, err)
+	require.NoError(t, err)
 	source, refuse = reticent(t, from.S3, "X-Amz-Object-Lock", "legal-hold")
 	refuse.Store(http.StatusForbidden)
 	if got := moveFrom(t, source, to, partial, locked, "--s3", to.S3); got.Failed != 1 || got.Copied != 0 {
@@ -159,7 +160,7 @@ func TestImportComparesHistories(t *testing.T) {
 		ids := letters(ctx, t, old, bucket, key, "ab-d")
 		moveIn(t, to, bucket)
 		_, err := old.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key, VersionId: &ids[gone]})
-		must(t, err)
+		require.NoError(t, err)
 		letters(ctx, t, old, bucket, key, "e-")
 	}
 	if got := moveIn(t, to, bucket); got.Failed != 0 || got.ChangedInTarget != 0 || got.OnlyInTarget != 3 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -26,7 +27,7 @@ type provisioner struct {
 func newProvisioner(t *testing.T, tool string) *provisioner {
 	onlyWithAllClients(t)
 	installed, err := filepath.Abs(filepath.Join(tools, tool))
-	must(t, err)
+	require.NoError(t, err)
 	needLibraries(t, installed)
 	p := &provisioner{t: t, installed: installed, home: t.TempDir()}
 	p.server = harness.Start(t, listen(t).target(), "HANGAR_SEAL_KEY="+newRootKey(t))
@@ -62,7 +63,7 @@ func TestOpenTofu(t *testing.T) {
 	p := newProvisioner(t, "opentofu")
 	sideOn(t, p.server, "original", withVersions).replicate(sideOn(t, harness.Start(t), "copy", withVersions))
 	configuration, err := os.ReadFile("../clients/opentofu/main.tf")
-	must(t, err)
+	require.NoError(t, err)
 	writeFile(t, filepath.Join(p.home, "main.tf"), configuration)
 	// The provider creates a Unix socket in TMPDIR, so that path must be short.
 	p.env = append(p.env, "TF_VAR_endpoint="+p.server.S3, "TF_VAR_replicated=original", "TF_CLI_ARGS=-no-color", "TF_INPUT=false", "TMPDIR="+os.TempDir())
@@ -76,7 +77,7 @@ func TestAnsible(t *testing.T) {
 	t.Parallel()
 	p := newProvisioner(t, "ansible")
 	playbook, err := filepath.Abs("../clients/ansible/buckets.yml")
-	must(t, err)
+	require.NoError(t, err)
 	p.env = append(p.env, "LC_ALL=C.UTF-8", "PYTHONDONTWRITEBYTECODE=", "ANSIBLE_REMOTE_TMP="+p.home)
 	if out := p.run("ansible-playbook", playbook); !strings.Contains(out, "ok=8    changed=8 ") {
 		t.Fatalf("the first run:\n%s", out)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -57,13 +58,6 @@ func texts(values [][]byte) (out []string) {
 	return out
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestK2VClientKeepsAndResolvesConflicts(t *testing.T) {
 	t.Parallel()
 	c := k2vClient(t, sharedServer(t))
@@ -71,9 +65,9 @@ func TestK2VClientKeepsAndResolvesConflicts(t *testing.T) {
 	if _, err := c.ReadItem(ctx, "p", "s"); !errors.Is(err, k2v.ErrNotFound) {
 		t.Fatalf("before anything was written: %v", err)
 	}
-	must(t, c.InsertItem(ctx, "p", "s", "", []byte("a\n")))
-	must(t, c.InsertItem(ctx, "p", "s", "", []byte("b\n")))
-	must(t, c.InsertItem(ctx, "p", "s", "", []byte("b\n"))) // as a repeated one
+	require.NoError(t, c.InsertItem(ctx, "p", "s", "", []byte("a\n")))
+	require.NoError(t, c.InsertItem(ctx, "p", "s", "", []byte("b\n")))
+	require.NoError(t, c.InsertItem(ctx, "p", "s", "", []byte("b\n"))) // as a repeated one
 	item, err := c.ReadItem(ctx, "p", "s")
 	if err != nil || !slices.Equal(texts(item.Values), []string{"a\n", "b\n"}) || !item.Conflict() {
 		t.Fatalf("%+v, %v", item, err)
@@ -81,23 +75,23 @@ func TestK2VClientKeepsAndResolvesConflicts(t *testing.T) {
 	if _, err := item.Value(); !errors.Is(err, k2v.ErrConflict) {
 		t.Errorf("one value of two: %v", err)
 	}
-	must(t, c.Resolve(ctx, item, k2v.Union))
+	require.NoError(t, c.Resolve(ctx, item, k2v.Union))
 	item, err = c.ReadItem(ctx, "p", "s")
 	if v, e := item.Value(); err != nil || e != nil || string(v) != "a\nb\n" {
 		t.Fatalf("resolved: %+v, %v, %v", item, err, e)
 	}
 
-	must(t, c.DeleteItem(ctx, "p", "s", item.Token))
+	require.NoError(t, c.DeleteItem(ctx, "p", "s", item.Token))
 	gone, err := c.ReadItem(ctx, "p", "s")
 	if err != nil || !gone.Deleted || len(gone.Values) != 0 {
 		t.Fatalf("deleted: %+v, %v", gone, err)
 	}
-	must(t, c.InsertItem(ctx, "p", "s", item.Token, []byte("did not see the deletion")))
+	require.NoError(t, c.InsertItem(ctx, "p", "s", item.Token, []byte("did not see the deletion")))
 	both, err := c.ReadItem(ctx, "p", "s")
 	if err != nil || !both.Deleted || len(both.Values) != 1 || !both.Conflict() {
 		t.Fatalf("a value beside a deletion: %+v, %v", both, err)
 	}
-	must(t, c.InsertItem(ctx, "p", "s", both.Token, nil))
+	require.NoError(t, c.InsertItem(ctx, "p", "s", both.Token, nil))
 	if empty, err := c.ReadItem(ctx, "p", "s"); err != nil || empty.Deleted || len(empty.Values) != 1 || empty.Values[0] == nil || len(empty.Values[0]) != 0 {
 		t.Fatalf("an empty value: %+v, %v", empty, err)
 	}
@@ -120,16 +114,16 @@ func TestK2VClientLosesNoUpdate(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	must(t, c.Update(ctx, "p", "set", k2v.Union))
+	require.NoError(t, c.Update(ctx, "p", "set", k2v.Union))
 	item, err := c.ReadItem(ctx, "p", "set")
 	if v, e := item.Value(); err != nil || e != nil || string(v) != want {
 		t.Errorf("%q, %v, %v", v, err, e)
 	}
-	must(t, c.Update(ctx, "p", "set", func([][]byte) ([]byte, error) { return nil, k2v.ErrKeep }))
+	require.NoError(t, c.Update(ctx, "p", "set", func([][]byte) ([]byte, error) { return nil, k2v.ErrKeep }))
 	if same, err := c.ReadItem(ctx, "p", "set"); err != nil || same.Token != item.Token {
 		t.Errorf("kept: %+v, %v", same, err)
 	}
-	must(t, c.Update(ctx, "p", "set", func([][]byte) ([]byte, error) { return nil, k2v.ErrDelete }))
+	require.NoError(t, c.Update(ctx, "p", "set", func([][]byte) ([]byte, error) { return nil, k2v.ErrDelete }))
 	if gone, err := c.ReadItem(ctx, "p", "set"); err != nil || len(gone.Values) != 0 {
 		t.Errorf("deleted: %+v, %v", gone, err)
 	}
@@ -148,11 +142,11 @@ func TestK2VClientBatchesAndIterators(t *testing.T) {
 		batch = append(batch, k2v.Insert{PartitionKey: p, SortKey: "only", Value: []byte(p)}, k2v.Insert{PartitionKey: p, SortKey: "dead", Delete: true})
 	}
 	batch = append(batch, k2v.Insert{PartitionKey: "..", SortKey: "only", Value: []byte("another")})
-	must(t, c.InsertBatch(ctx, batch))
+	require.NoError(t, c.InsertBatch(ctx, batch))
 
 	keys := func(q k2v.Query) (out []string) {
 		for item, err := range c.Items(ctx, q) {
-			must(t, err)
+			require.NoError(t, err)
 			out = append(out, item.SortKey)
 		}
 		return out
@@ -189,7 +183,7 @@ func TestK2VClientBatchesAndIterators(t *testing.T) {
 
 	var index []k2v.Partition
 	for p, err := range c.Partitions(ctx, k2v.IndexQuery{}) {
-		must(t, err)
+		require.NoError(t, err)
 		index = append(index, p)
 	}
 	want := []k2v.Partition{
@@ -269,12 +263,12 @@ func TestK2VClientPolls(t *testing.T) {
 		}
 		return p.item
 	}
-	first := wakes(k2v.Unseen, func() { must(t, c.InsertItem(ctx, "p", "s", "", []byte("1"))) })
-	second := wakes(first.Token, func() { must(t, c.InsertItem(ctx, "p", "s", first.Token, []byte("2"))) })
+	first := wakes(k2v.Unseen, func() { require.NoError(t, c.InsertItem(ctx, "p", "s", "", []byte("1"))) })
+	second := wakes(first.Token, func() { require.NoError(t, c.InsertItem(ctx, "p", "s", first.Token, []byte("2"))) })
 	if v, err := second.Value(); err != nil || string(v) != "2" {
 		t.Fatalf("%q, %v", v, err)
 	}
-	gone := wakes(second.Token, func() { must(t, c.DeleteItem(ctx, "p", "s", second.Token)) })
+	gone := wakes(second.Token, func() { require.NoError(t, c.DeleteItem(ctx, "p", "s", second.Token)) })
 	if !gone.Deleted || len(gone.Values) != 0 {
 		t.Fatalf("deleted: %+v", gone)
 	}
@@ -286,7 +280,7 @@ func TestK2VClientPolls(t *testing.T) {
 	if _, changed, err := c.PollRange(ctx, k2v.Query{PartitionKey: "empty"}, now.Seen, time.Second); changed || err != nil {
 		t.Fatalf("nothing happened: %v, %v", changed, err)
 	}
-	must(t, c.InsertItem(ctx, "empty", "no more", "", []byte("x")))
+	require.NoError(t, c.InsertItem(ctx, "empty", "no more", "", []byte("x")))
 	next, changed, err := c.PollRange(ctx, k2v.Query{PartitionKey: "empty"}, now.Seen, 30*time.Second)
 	if err != nil || !changed || len(next.Items) != 1 || next.Items[0].SortKey != "no more" {
 		t.Fatalf("%+v, %v, %v", next, changed, err)
@@ -389,11 +383,11 @@ func TestK2VClientReadsLargeItems(t *testing.T) {
 	value := content(1, 300<<10)
 	const many = 30 // more than a page of the server's, and than MaxResponse
 	for i := range many {
-		must(t, c.InsertItem(ctx, "p", fmt.Sprint(i), "", value))
+		require.NoError(t, c.InsertItem(ctx, "p", fmt.Sprint(i), "", value))
 	}
 	n := 0
 	for item, err := range c.Items(ctx, k2v.Query{PartitionKey: "p"}) {
-		must(t, err)
+		require.NoError(t, err)
 		if v, err := item.Value(); err != nil || !bytes.Equal(v, value) {
 			t.Errorf("item %s has %d bytes, %v", item.SortKey, len(v), err)
 		}
@@ -416,7 +410,7 @@ func TestK2VLargestItems(t *testing.T) {
 		if i == 3 {
 			size -= 4 << 10 // all together have a limit too
 		}
-		must(t, c.InsertItem(ctx, "large", "s", "", content(uint64(i), size)))
+		require.NoError(t, c.InsertItem(ctx, "large", "s", "", content(uint64(i), size)))
 	}
 	item, err := c.ReadItem(ctx, "large", "s")
 	if err != nil || len(item.Values) != 4 {
@@ -430,7 +424,7 @@ func TestK2VLargestItems(t *testing.T) {
 	if err := c.InsertItem(ctx, "large", "s", "", content(9, most)); err == nil {
 		t.Error("a fifth value was taken")
 	}
-	must(t, c.InsertItem(ctx, "large", "s", item.Token, []byte("all of them")))
+	require.NoError(t, c.InsertItem(ctx, "large", "s", item.Token, []byte("all of them")))
 	if err := c.InsertItem(ctx, "large", "other", "", content(9, most+1)); err == nil {
 		t.Error("a value beyond the limit was taken")
 	}
@@ -452,7 +446,7 @@ func TestK2VRacingBatches(t *testing.T) {
 			AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey,
 			OnRetry: func(r k2v.Retry) { again.Add(1); t.Log(r.Err) },
 		})
-		must(t, err)
+		require.NoError(t, err)
 		clients[i] = c
 	}
 	for round := range rounds {
@@ -471,7 +465,7 @@ func TestK2VRacingBatches(t *testing.T) {
 		}
 		wg.Wait()
 		page, err := clients[0].ReadBatch(ctx, k2v.Query{PartitionKey: partition})
-		must(t, err)
+		require.NoError(t, err)
 		if n := len(page[0].Items); n != items {
 			t.Fatalf("%d items", n)
 		}

@@ -19,6 +19,7 @@ import (
 
 	"hangar.example/hangar.git/client/k2v"
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -82,12 +83,12 @@ func TestK2VCommandSavesAndRestores(t *testing.T) {
 	}
 	batch = append(batch, k2v.Insert{PartitionKey: "odd", SortKey: "conflict", Delete: true},
 		k2v.Insert{PartitionKey: "odd", SortKey: "deleted", Delete: true})
-	must(t, c.InsertBatch(ctx, batch))
+	require.NoError(t, c.InsertBatch(ctx, batch))
 
 	file := filepath.Join(t.TempDir(), "dump.jsonl")
 	k2vOutput(t, s, "", "dump", from, "--output", file)
 	saved, err := os.ReadFile(file)
-	must(t, err)
+	require.NoError(t, err)
 	if n := bytes.Count(saved, []byte("\n")); n != 3001 {
 		t.Fatalf("saved %d lines", n)
 	}
@@ -98,28 +99,28 @@ func TestK2VCommandSavesAndRestores(t *testing.T) {
 	// The pipe ends in the middle, and the command is killed.
 	half := hangarK2V(ctx, t, s, "load", to, "-")
 	in, err := half.StdinPipe()
-	must(t, err)
-	must(t, half.Start())
+	require.NoError(t, err)
+	require.NoError(t, half.Start())
 	_, err = in.Write(saved[:len(saved)/2])
-	must(t, err)
+	require.NoError(t, err)
 	for n := 0; n < 500; { // it has begun to write
 		n = 0
 		for p, err := range k2vClientOf(t, s, to).Partitions(ctx, k2v.IndexQuery{}) {
-			must(t, err)
+			require.NoError(t, err)
 			n += int(p.Entries)
 		}
 	}
-	must(t, half.Process.Kill())
+	require.NoError(t, half.Process.Kill())
 	_ = half.Wait() // it was killed
 
 	var told struct{ Items, Written, Present int }
-	must(t, json.Unmarshal([]byte(k2vOutput(t, s, "", "load", to, file, "--json")), &told))
+	require.NoError(t, json.Unmarshal([]byte(k2vOutput(t, s, "", "load", to, file, "--json")), &told))
 	if told.Items != 3001 || told.Present < 500 || told.Written+told.Present != 3004 {
 		t.Errorf("the second load says %+v", told)
 	}
 	writeFile(t, file, asWindowsSaves(saved))
 	again := k2vOutput(t, s, "", "load", to, file, "--json")
-	must(t, json.Unmarshal([]byte(again), &told))
+	require.NoError(t, json.Unmarshal([]byte(again), &told))
 	if told.Written != 0 || told.Present != 3004 {
 		t.Errorf("the third load says %+v", told)
 	}
@@ -145,12 +146,12 @@ func TestK2VCommandFollows(t *testing.T) {
 	s := harness.Start(t)
 	c := k2vClientOf(t, s, harness.Bucket)
 	ctx := harness.Context(t)
-	must(t, c.InsertItem(ctx, "p", "s", "", []byte("0")))
+	require.NoError(t, c.InsertItem(ctx, "p", "s", "", []byte("0")))
 	follow := func(args ...string) (*exec.Cmd, *bufio.Reader) {
 		cmd := hangarK2V(ctx, t, s, append([]string{"poll", harness.Bucket, "p", "--follow", "--json"}, args...)...)
 		out, err := cmd.StdoutPipe()
-		must(t, err)
-		must(t, cmd.Start())
+		require.NoError(t, err)
+		require.NoError(t, cmd.Start())
 		return cmd, bufio.NewReader(out)
 	}
 	// expect reads until the item has a value.
@@ -183,11 +184,11 @@ func TestK2VCommandFollows(t *testing.T) {
 	s.Restart()
 	set("after the restart")
 	for _, cmd := range []*exec.Cmd{item, partition} {
-		must(t, cmd.Process.Signal(syscall.SIGINT))
+		require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 	}
 	for _, lines := range []*bufio.Reader{itemLines, partitionLines} {
 		_, err := io.Copy(io.Discard, lines)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for _, cmd := range []*exec.Cmd{item, partition} {
 		if err := cmd.Wait(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -39,7 +40,7 @@ func TestAWitnessWithoutTheRootKey(t *testing.T) {
 	addr := harness.FreeAddr(t)
 	s := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t), "HANGAR_CLUSTER_ADDR="+addr)
 	d := &keylessDrill{minioServer: minioServer{s, t, harness.Context(t)}, revoked: madeKey{"GKrevoked0000000000000001", "the-revoked-secret"}}
-	must(t, put(d.ctx, harness.SDK(s.S3), "diary", []byte("dear diary")))
+	require.NoError(t, put(d.ctx, harness.SDK(s.S3), "diary", []byte("dear diary")))
 	awaitThat(t, d.ctx, "the records are signed", func() bool { return d.status().Authenticated })
 	operate(t, s.Admin, "key", "import", d.revoked.ID, d.revoked.Secret)
 	operate(t, s.Admin, "bucket", "allow", harness.Bucket, d.revoked.ID, "--read")
@@ -53,7 +54,7 @@ func TestAWitnessWithoutTheRootKey(t *testing.T) {
 	nats := harness.FreeAddr(t)
 	restartWith(s, s.Env, "HANGAR_NATS_LISTEN="+nats, "HANGAR_NATS_TOKEN=token")
 	conn, err := rpc.Connect(d.ctx, rpc.Options{URL: "nats://" + nats, Token: "token", Node: object.NewNodeID()})
-	must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
 	d.editsControlState(conn)
 	operate(t, s.Admin, "seal", "reject", "--yes")
@@ -64,7 +65,7 @@ func TestAWitnessWithoutTheRootKey(t *testing.T) {
 }
 
 func (d *keylessDrill) status() (s adminv2.SealStatus) {
-	must(d.t, harness.AdminCall(d.Admin, http.MethodGet, "/v2/GetSealStatus", nil, &s))
+	require.NoError(d.t, harness.AdminCall(d.Admin, http.MethodGet, "/v2/GetSealStatus", nil, &s))
 	return s
 }
 
@@ -115,7 +116,7 @@ func (d *keylessDrill) triesCommands(line string) {
 		t.Error("the witness is shown a secret")
 	}
 	witness.Stop()
-	must(t, filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.Contains(path, "/meta/") || strings.Contains(path, "/blocks/") { // these nodes have no role yet
 			return err
 		}
@@ -132,29 +133,29 @@ func (d *keylessDrill) editsControlState(conn *rpc.Conn) {
 	t, ctx := d.t, d.ctx
 	operate(t, d.Admin, "key", "delete", d.revoked.ID, "--yes")
 	store, err := control.OpenStore(ctx, conn.NATS(), control.StoreOptions{})
-	must(t, err)
+	require.NoError(t, err)
 	old, err := os.Open(d.before)
-	must(t, err)
+	require.NoError(t, err)
 	defer old.Close()
 	_, err = store.Restore(ctx, old, true)
-	must(t, err)
+	require.NoError(t, err)
 
 	id, err := object.ParseBucketID(bucketID(t, d.Server, harness.Bucket))
-	must(t, err)
+	require.NoError(t, err)
 	token, _, _, err := store.CreateToken(ctx, catalog.Token{Scope: []string{"*"}})
-	must(t, err)
+	require.NoError(t, err)
 	forged, _, err := store.CreateKey(ctx, catalog.Key{Account: &catalog.Account{Owner: true}})
-	must(t, err)
+	require.NoError(t, err)
 	public, err := policy.ForBucket([]byte(publicPolicy), harness.Bucket)
-	must(t, err)
+	require.NoError(t, err)
 	_, _, err = store.UpdateBucket(ctx, id, func(b *catalog.Bucket) error {
 		b.Policy, b.Keys[forged.ID] = public, catalog.AllPermissions
 		return nil
 	})
-	must(t, err)
+	require.NoError(t, err)
 
 	change, err := setting.Of("policy", public)
-	must(t, err)
+	require.NoError(t, err)
 	if err := adminapi.NewClient(conn).Set(ctx, harness.AccessKey, id, change); err == nil || !strings.Contains(err.Error(), "root key") {
 		t.Errorf("a request in the owner's name: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -23,7 +24,7 @@ type madeKey struct {
 // makeKey creates an access key as described in docs/access.md.
 func makeKey(t *testing.T, s *harness.Server, args ...string) (k madeKey) {
 	t.Helper()
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, append([]string{"--json", "key", "create"}, args...)...)), &k))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, append([]string{"--json", "key", "create"}, args...)...)), &k))
 	return k
 }
 
@@ -121,11 +122,11 @@ func TestConsoleWithTheKeyOfAFolder(t *testing.T) {
 	bucket := newBucket(t, s)
 	k := makeKey(t, s, "app-"+bucket, "--bucket", bucket, "--prefix", "in/", "--read", "--write")
 	_, err := harness.SDKWithKey(s.S3, k.ID, k.Secret).PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: aws.String("in/mine.txt"), Body: strings.NewReader("x")})
-	must(t, err)
+	require.NoError(t, err)
 	p := openPage(t)
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("form")))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("form")))
 	p.script(`const { own } = await import('./lib.js'); await own('login', { accessKeyId: '` + k.ID + `', secretAccessKey: '` + k.Secret + `' });`)
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("nav a")))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(s.Admin+"/console/"), chromedp.WaitVisible("nav a")))
 	p.shows("in/")
 	p.script(`[...document.querySelectorAll('main td a')].find(a => a.textContent.endsWith('/in/')).click()`)
 	p.shows("mine.txt")

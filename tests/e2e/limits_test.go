@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -25,7 +26,7 @@ import (
 func patientDial(t *testing.T, endpoint string) *net.TCPConn {
 	t.Helper()
 	c := dial(t, endpoint)
-	must(t, c.SetDeadline(time.Now().Add(3*time.Minute)))
+	require.NoError(t, c.SetDeadline(time.Now().Add(3*time.Minute)))
 	return c
 }
 
@@ -54,11 +55,11 @@ func sendAtOnce(t *testing.T, s *harness.Server, count int, w *wireRequest) []*w
 func gzippedHeaders(t *testing.T, h tar.Header, cut int) []byte {
 	t.Helper()
 	var plain, packed bytes.Buffer
-	must(t, tar.NewWriter(&plain).WriteHeader(&h))
+	require.NoError(t, tar.NewWriter(&plain).WriteHeader(&h))
 	z := gzip.NewWriter(&packed)
 	_, err := z.Write(plain.Bytes()[:plain.Len()-cut])
-	must(t, err)
-	must(t, z.Close())
+	require.NoError(t, err)
+	require.NoError(t, z.Close())
 	return packed.Bytes()
 }
 
@@ -101,12 +102,12 @@ func TestRefusalsFitInLittleMemory(t *testing.T) {
 		for range count {
 			c := patientDial(t, s.S3)
 			head, _ := w.head(c.RemoteAddr().String())
-			must(t, c.SetWriteBuffer(64<<10))
-			must(t, c.SetLinger(0))
+			require.NoError(t, c.SetWriteBuffer(64<<10))
+			require.NoError(t, c.SetLinger(0))
 			go func() { _, _ = (&net.Buffers{[]byte(head), w.body}).WriteTo(c) }() // ends when c is closed
 		}
 		awaitActive(t, s, func(active float64) bool { return active >= count })
-		must(t, put(t.Context(), harness.SDK(s.S3, noRetry), "meanwhile", content(1, 2<<20)))
+		require.NoError(t, put(t.Context(), harness.SDK(s.S3, noRetry), "meanwhile", content(1, 2<<20)))
 	})
 	awaitActive(t, s, func(active float64) bool { return active == 0 })
 	if size := len(s.Output()); size > 200<<10 {
@@ -123,7 +124,7 @@ func TestIdleConnectionsAreEvicted(t *testing.T) {
 	upload := patientDial(t, s.S3)
 	head, _ := (&wireRequest{method: "PUT", target: objectPath("k"), body: []byte("ab")}).head(upload.RemoteAddr().String())
 	_, err := io.WriteString(upload, head+"a")
-	must(t, err)
+	require.NoError(t, err)
 	awaitActive(t, s, func(active float64) bool { return active == 1 })
 	// After a complete request, a connection may stay idle for minutes.
 	const limit = 2048
@@ -131,19 +132,19 @@ func TestIdleConnectionsAreEvicted(t *testing.T) {
 	for i := range limit + 100 {
 		c := patientDial(t, s.S3)
 		_, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-		must(t, err)
+		require.NoError(t, err)
 		in := bufio.NewReader(c)
 		readAnswer(t, in, "GET").want(t, fmt.Sprint("connection ", i), http.StatusForbidden, "AccessDenied")
 		if i == 0 {
 			oldest = in
-			must(t, c.SetDeadline(time.Now().Add(2*time.Minute)))
+			require.NoError(t, c.SetDeadline(time.Now().Add(2*time.Minute)))
 		}
 	}
 	if _, err := oldest.ReadByte(); err != io.EOF { //nolint:errorlint // a clean close
 		t.Errorf("the oldest idle connection: %v", err)
 	}
 	_, err = io.WriteString(upload, "b")
-	must(t, err)
+	require.NoError(t, err)
 	readAnswer(t, bufio.NewReader(upload), "PUT").want(t, "the running upload", http.StatusOK, "")
 	wantWithinCap(t, s)
 }
@@ -159,7 +160,7 @@ func TestPolicyOnKMSKeyHoldsForEverySpelling(t *testing.T) {
 		_, err := c.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: aws.String(harness.Bucket), Policy: aws.String(
 			`{"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::` + harness.Bucket + `/*","Condition":{"` + operator +
 				`":{"s3:x-amz-server-side-encryption-aws-kms-key-id":"arn:aws:kms:eu-west-1:111122223333:key/payroll"}}}}`)})
-		must(t, err)
+		require.NoError(t, err)
 		for id, isPayroll := range map[string]bool{
 			"payroll": true, "alias/payroll": true, "arn:aws:kms:payroll": true, "arn:aws:kms:us-east-1:000000000000:key/payroll": true,
 			"default": false, "": false, "arn:aws:kms:eu-west-1:111122223333:key/payroll:default": false,
@@ -180,7 +181,7 @@ func TestIdleConnectionsDoNotLockOutAdministrators(t *testing.T) {
 	for i := range 400 {
 		c := patientDial(t, s.Admin)
 		_, err := io.WriteString(c, "OPTIONS /v2/ListKeys HTTP/1.1\r\nHost: h\r\n\r\n")
-		must(t, err)
+		require.NoError(t, err)
 		if a := readAnswer(t, bufio.NewReader(c), "OPTIONS"); a.StatusCode >= http.StatusMultipleChoices {
 			t.Fatalf("connection %d: %v", i, a)
 		}

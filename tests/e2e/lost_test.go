@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -24,10 +25,10 @@ func corruptAndScrub(t *testing.T, s *harness.Server, bodies ...[]byte) {
 	t.Helper()
 	s.Stop()
 	segments, err := glob.In(s.Dir, "blocks", "segments", "*.seg")
-	must(t, err)
+	require.NoError(t, err)
 	for _, path := range segments {
 		data, err := os.ReadFile(path)
-		must(t, err)
+		require.NoError(t, err)
 		for _, body := range bodies {
 			data = bytes.ReplaceAll(data, body[:64], make([]byte, 64))
 		}
@@ -43,7 +44,7 @@ func wantLost(t *testing.T, s *harness.Server, want ...string) {
 	var list struct {
 		Objects []struct{ Bucket, Key, VersionID string }
 	}
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "object", "lost", "--json")), &list))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "object", "lost", "--json")), &list))
 	var got []string
 	for _, o := range list.Objects {
 		got = append(got, o.Bucket+"/"+o.Key+" "+o.VersionID)
@@ -96,7 +97,7 @@ func TestCorruptObjectsAreNamedAndRepairedByUploadingAgain(t *testing.T) {
 			}
 		}
 		upload, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: new(harness.Bucket), Key: new("copy")})
-		must(t, err)
+		require.NoError(t, err)
 		_, err = c.UploadPartCopy(ctx, &s3.UploadPartCopyInput{
 			Bucket: upload.Bucket, Key: upload.Key, UploadId: upload.UploadId, PartNumber: aws.Int32(1), CopySource: new(harness.Bucket + "/" + source),
 		})
@@ -119,10 +120,10 @@ func TestGivingUpLostVersionsKeepsLockedAndIntactOnes(t *testing.T) {
 	s, ctx := harness.Start(t), harness.Context(t)
 	c, vault := harness.SDK(s.S3), new("vault")
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: vault, ObjectLockEnabledForBucket: new(true)})
-	must(t, err)
+	require.NoError(t, err)
 	upload := func(key string, body []byte, hold types.ObjectLockLegalHoldStatus) string {
 		out, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: vault, Key: &key, Body: bytes.NewReader(body), ObjectLockLegalHoldStatus: hold})
-		must(t, err)
+		require.NoError(t, err)
 		return "vault/" + key + " " + *out.VersionId
 	}
 	shared := content(1, 100_000)
@@ -137,7 +138,7 @@ func TestGivingUpLostVersionsKeepsLockedAndIntactOnes(t *testing.T) {
 	}
 	wantLost(t, s, held)
 	_, err = c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: vault, Key: new("report")})
-	must(t, err)
+	require.NoError(t, err)
 	hangarOn(t, s, 0, "worker", "set", "accept-loss", "current")
 	awaitLossInHealth(ctx, t, s, false)
 	wantLost(t, s, held)
@@ -148,7 +149,7 @@ func TestConsoleListsLostObjectsUntilABackupIsRestored(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	s, ctx := harness.Start(t), harness.Context(t)
 	key, body := "<b>cat</b>.jpg", content(1, 100_000)
-	must(t, put(ctx, harness.SDK(s.S3), key, body))
+	require.NoError(t, put(ctx, harness.SDK(s.S3), key, body))
 	hangarOn(t, s, 0, "backup", backup, "--new")
 	p := openConsole(t, s)
 	corruptAndScrub(t, s, body)

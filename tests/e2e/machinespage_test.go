@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -22,14 +23,14 @@ import (
 func (p page) checkWidths(name string) {
 	p.t.Helper()
 	for _, width := range []int64{390, 1280} {
-		must(p.t, chromedp.Do(p.ctx, chromedp.EmulateViewport(width, 800)))
+		require.NoError(p.t, chromedp.Do(p.ctx, chromedp.EmulateViewport(width, 800)))
 		if got := p.script(`return document.documentElement.scrollWidth <= innerWidth`); got != "true" {
 			p.t.Errorf("%s is wider than %d pixels", name, width)
 		}
 		if dir := os.Getenv("HANGAR_SCREENSHOTS"); dir != "" {
 			png, err := chromedp.Run(p.ctx, chromedp.FullScreenshot(100))
-			must(p.t, err)
-			must(p.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600))
+			require.NoError(p.t, err)
+			require.NoError(p.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600))
 		}
 	}
 }
@@ -61,7 +62,7 @@ func (p machinesPage) join(zone string) *harness.Process {
 	p.press("Create invitation")
 	p.shows("Run this on the new machine")
 	var command string
-	must(p.t, json.Unmarshal([]byte(p.script(`return document.querySelector('dialog pre').innerText`)), &command))
+	require.NoError(p.t, json.Unmarshal([]byte(p.script(`return document.querySelector('dialog pre').innerText`)), &command))
 	p.checkWidths("invitation")
 	p.press("Close")
 	var env []string
@@ -96,7 +97,7 @@ func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 	t.Parallel()
 	p := openMachines(t)
 	body := content(5, 3<<20)
-	must(t, put(p.ctx, harness.SDK(p.server.S3), "kept", body))
+	require.NoError(t, put(p.ctx, harness.SDK(p.server.S3), "kept", body))
 	p.join("attic")
 	p.shows("Nothing is stored on attic yet")
 	operate(t, p.server.Admin, "layout", "apply", "--yes", "--wait")
@@ -169,7 +170,7 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 	p.shows("No backup has been recorded.")
 	p.checkWidths("no-backup")
 
-	must(t, put(p.ctx, harness.SDK(s.S3), "diary", []byte("dear diary")))
+	require.NoError(t, put(p.ctx, harness.SDK(s.S3), "diary", []byte("dear diary")))
 	disk := filepath.Join(t.TempDir(), "usb")
 	operate(t, s.Admin, "backup", disk, "--new")
 	revisit()
@@ -177,7 +178,7 @@ func TestConsoleShowsBackupsAndFreeSpace(t *testing.T) {
 	p.shows("1 object, 10 B, in " + disk)
 	p.checkWidths("backup")
 
-	must(t, os.RemoveAll(disk)) // as if the disk were not mounted
+	require.NoError(t, os.RemoveAll(disk)) // as if the disk were not mounted
 	if _, err := harness.TryCommand(t, nil, harness.Bin(t, "hangar"), "--data", s.Dir, "backup", disk); err == nil {
 		t.Fatal("a backup to a missing disk has succeeded")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -66,10 +67,10 @@ func TestMC(t *testing.T) {
 	status := func(key string) int {
 		t.Helper()
 		resp, err := http.Get(s.S3 + strings.TrimPrefix(name, "hangar") + "/" + key)
-		must(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		_, err = io.Copy(io.Discard, resp.Body)
-		must(t, err)
+		require.NoError(t, err)
 		return resp.StatusCode
 	}
 	one, two := filepath.Join(home, "one"), filepath.Join(home, "two")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -19,7 +20,7 @@ func TestMCAdmin(t *testing.T) {
 	p.AwaitHealthy("http://" + addr + "/minio/health/cluster")
 	env := append(harness.ClientEnv(home, "http://"+addr), "MC_CONFIG_DIR="+filepath.Join(home, "mc"))
 	reading := filepath.Join(home, "reading.json")
-	must(t, os.WriteFile(reading, []byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject","s3:ListBucket"],"Resource":["arn:aws:s3:::photos","arn:aws:s3:::photos/*"]}]}`), 0o600))
+	require.NoError(t, os.WriteFile(reading, []byte(`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:GetObject","s3:ListBucket"],"Resource":["arn:aws:s3:::photos","arn:aws:s3:::photos/*"]}]}`), 0o600))
 	for _, c := range []struct{ want, command string }{
 		{"Added", "alias set root http://" + addr + " root password"},
 		{"1 drive online", "admin info root"},

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -20,9 +21,9 @@ import (
 func TestMinIODropInReplacement(t *testing.T) {
 	t.Parallel()
 	ctx, dir, home := harness.Context(t), t.TempDir(), t.TempDir()
-	must(t, os.Mkdir(filepath.Join(dir, "photos"), 0o755))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "photos"), 0o755))
 	program := filepath.Join(home, "minio")
-	must(t, os.Symlink(harness.Bin(t, "hangar"), program))
+	require.NoError(t, os.Symlink(harness.Bin(t, "hangar"), program))
 	addr, console := harness.FreeAddr(t), harness.FreeAddr(t)
 	run := func(user, password string) *harness.Process {
 		t.Helper()
@@ -39,18 +40,18 @@ func TestMinIODropInReplacement(t *testing.T) {
 	p := run("bob", "password")
 	c := harness.SDKWithKey("http://"+addr, "bob", "password")
 	_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String("photos"), Key: aws.String("k"), Body: bytes.NewReader([]byte("x")), ACL: types.ObjectCannedACLPublicRead})
-	must(t, err)
+	require.NoError(t, err)
 	resp, err := http.Get("http://" + addr + "/photos/k")
-	must(t, err)
+	require.NoError(t, err)
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusForbidden {
 		t.Errorf("an upload with public-read is open: %s", resp.Status)
 	}
 	asBrowser, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr, nil)
-	must(t, err)
+	require.NoError(t, err)
 	asBrowser.Header.Set("Accept", "text/html,*/*")
 	resp, err = http.DefaultClient.Do(asBrowser) // redirected to the console
-	must(t, err)
+	require.NoError(t, err)
 	resp.Body.Close()
 	if resp.Request.URL.Path != "/console/" || resp.StatusCode != http.StatusOK {
 		t.Errorf("the console: %s, %s", resp.Request.URL, resp.Status)

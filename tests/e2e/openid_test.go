@@ -19,6 +19,7 @@ import (
 	"github.com/zitadel/oidc/v3/example/server/exampleop"
 	"github.com/zitadel/oidc/v3/example/server/storage"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -28,7 +29,7 @@ const openIDClient, openIDSecret, openIDBack = "web", "secret", "http://127.0.0.
 func startOpenID(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
 	issuer := "http://" + l.Addr().String() + "/"
 	storage.RegisterClients(storage.WebClient(openIDClient, openIDSecret, openIDBack))
 	p := httptest.NewUnstartedServer(exampleop.SetupServer(issuer, storage.NewStorage(storage.NewUserStore(issuer)), slog.New(slog.DiscardHandler), false))
@@ -57,13 +58,13 @@ func signIn(t *testing.T, issuer string) string {
 	}
 	read := func(resp *http.Response, err error) string {
 		t.Helper()
-		must(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		b, err := io.ReadAll(resp.Body)
-		must(t, err)
+		require.NoError(t, err)
 		return string(b)
 	}
-	must(t, json.Unmarshal([]byte(read(browser.Get(issuer+".well-known/openid-configuration"))), &about))
+	require.NoError(t, json.Unmarshal([]byte(read(browser.Get(issuer+".well-known/openid-configuration"))), &about))
 	page := read(browser.Get(about.Authorization + "?" + url.Values{
 		"client_id": {openIDClient}, "redirect_uri": {openIDBack}, "response_type": {"code"}, "scope": {"openid"}, "state": {"x"},
 	}.Encode()))
@@ -78,13 +79,13 @@ func signIn(t *testing.T, issuer string) string {
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, about.Token, strings.NewReader(url.Values{
 		"grant_type": {"authorization_code"}, "code": {back}, "redirect_uri": {openIDBack},
 	}.Encode()))
-	must(t, err)
+	require.NoError(t, err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.SetBasicAuth(openIDClient, openIDSecret)
 	var answer struct {
 		ID string `json:"id_token"`
 	}
-	must(t, json.Unmarshal([]byte(read(browser.Do(r))), &answer))
+	require.NoError(t, json.Unmarshal([]byte(read(browser.Do(r))), &answer))
 	return answer.ID
 }
 
@@ -99,7 +100,7 @@ func TestSignInWithOpenID(t *testing.T) {
 	hangarOn(t, s, 0, "key", "create", user)
 	hangarOn(t, s, 0, "bucket", "allow", bucket, user, "--read")
 	_, err := harness.SDK(s.S3).PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: aws.String("k"), Body: strings.NewReader("v")})
-	must(t, err)
+	require.NoError(t, err)
 
 	env := harness.ClientEnv(t.TempDir(), s.S3)
 	ask := func(token string) (string, error) {
@@ -108,11 +109,11 @@ func TestSignInWithOpenID(t *testing.T) {
 	}
 	token := signIn(t, issuer)
 	out, err := ask(token)
-	must(t, err)
+	require.NoError(t, err)
 	var made struct {
 		Credentials struct{ AccessKeyID, SecretAccessKey, SessionToken string }
 	}
-	must(t, json.Unmarshal([]byte(out), &made))
+	require.NoError(t, json.Unmarshal([]byte(out), &made))
 	k := made.Credentials
 	c := harness.SDK(s.S3, func(o *s3.Options) {
 		o.Credentials = credentials.NewStaticCredentialsProvider(k.AccessKeyID, k.SecretAccessKey, k.SessionToken)

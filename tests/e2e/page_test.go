@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -24,7 +25,7 @@ func shareWith(t *testing.T, c *s3.Client, bucket, origin string) {
 	_, err := c.PutBucketCors(t.Context(), &s3.PutBucketCorsInput{Bucket: &bucket, CORSConfiguration: &types.CORSConfiguration{CORSRules: []types.CORSRule{{
 		AllowedOrigins: []string{origin}, AllowedMethods: []string{"GET", "PUT", "POST"}, AllowedHeaders: []string{"*"}, ExposeHeaders: []string{"ETag"},
 	}}}})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // evaluate runs a script in the page and returns the value of its promise.
@@ -47,10 +48,10 @@ func TestPageWithPresignedURLsAndForms(t *testing.T) {
 	p := openPage(t)
 	maker.Env, maker.Stderr = append(programEnv(t, s, bucket), "PAGE="+p.origin), os.Stderr
 	links, err := maker.Output()
-	must(t, err)
+	require.NoError(t, err)
 	shareWith(t, harness.SDK(s.S3), bucket, p.origin)
 	script, err := os.ReadFile(filepath.Join(javascript, "page.js"))
-	must(t, err)
+	require.NoError(t, err)
 	got := evaluate[map[string]any](p, fmt.Sprintf("(%s)(%s)", script, links))
 	want := map[string]any{
 		"after": "/after", "told": map[string]any{"a": "b", "bucket": bucket, "key": "submitted", "etag": `"ca071943e5acd1c8bcfbe0d2ee36fec2"`},
@@ -72,10 +73,10 @@ func TestUppy(t *testing.T) {
 	app := node(t, "uppy/app.mjs")
 	app.Env, app.Stderr = programEnv(t, s, bucket), os.Stderr
 	input, err := app.StdinPipe()
-	must(t, err)
+	require.NoError(t, err)
 	output, err := app.StdoutPipe()
-	must(t, err)
-	must(t, app.Start())
+	require.NoError(t, err)
+	require.NoError(t, app.Start())
 	t.Cleanup(func() {
 		input.Close()
 		if err := app.Wait(); err != nil {
@@ -87,12 +88,12 @@ func TestUppy(t *testing.T) {
 		address = lines.Text()
 	}
 	p := openPage(t)
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(address)))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(address)))
 	c := harness.SDK(s.S3)
 	shareWith(t, c, bucket, address)
 	files := map[string]int{"small ä.txt": 5, "large.txt": 12 << 20}
 	names, err := json.Marshal(files)
-	must(t, err)
+	require.NoError(t, err)
 	type result struct{ Done, Failed []string }
 	if got := evaluate[result](p, fmt.Sprintf("upload(%s)", names)); len(got.Done) != len(files) || len(got.Failed) > 0 {
 		t.Errorf("%+v", got)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -36,7 +37,7 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 	ctx := harness.Context(t)
 	read := func() (l laidOut) {
 		t.Helper()
-		must(t, harness.AdminCall(c.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
+		require.NoError(t, harness.AdminCall(c.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
 		return l
 	}
 	for _, want := range []string{"a:4 a:4 b:8 c:6", "a:4 a:4 b:3 b:9", "4 4 8"} {
@@ -56,11 +57,11 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 			}
 			var tb int64
 			_, err := fmt.Sscan(size, &tb)
-			must(t, err)
+			require.NoError(t, err)
 			changes, words = append(changes, role{ID: r.ID, Zone: zone, Capacity: tb * 1e12}), words[1:]
 		}
-		must(t, harness.AdminCall(c.Admin, "POST", "/v2/UpdateClusterLayout", map[string]any{"roles": changes}, nil))
-		must(t, harness.AdminCall(c.Admin, "POST", "/v2/ApplyClusterLayout", map[string]any{"version": before.Version + 1}, nil))
+		require.NoError(t, harness.AdminCall(c.Admin, "POST", "/v2/UpdateClusterLayout", map[string]any{"roles": changes}, nil))
+		require.NoError(t, harness.AdminCall(c.Admin, "POST", "/v2/ApplyClusterLayout", map[string]any{"version": before.Version + 1}, nil))
 		after := read()
 		for ; after.Change != nil || after.Version == before.Version; after = read() {
 			if ctx.Err() != nil {
@@ -69,9 +70,9 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 			time.Sleep(50 * time.Millisecond) // polls another process
 		}
 		out, err := exec.Command(harness.Bin(t, "hangar"), append([]string{"plan", "--json"}, strings.Fields(want)...)...).Output()
-		must(t, err)
+		require.NoError(t, err)
 		var planned struct{ UsableBytes int64 }
-		must(t, json.Unmarshal(out, &planned))
+		require.NoError(t, json.Unmarshal(out, &planned))
 		room := after.PartitionSize * after.Parameters.Partitions
 		t.Logf("%s: planned %d, there are %d", want, planned.UsableBytes, room)
 		if room == 0 || math.Abs(float64(planned.UsableBytes)/float64(room)-1) > 0.02 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/consoletest"
 	"hangar.example/hangar.git/tests/harness"
@@ -37,9 +38,9 @@ func TestHistoryCommands(t *testing.T) {
 
 	for _, key := range []string{"cat.jpg", "cat.jpg.bak"} {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(strings.Repeat("x", 417))})
-		must(t, err)
+		require.NoError(t, err)
 		_, err = c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	prints(0, "834 B", "bucket", "list", "--sizes")
 	prints(0, "1 object", "object", "restore", bucket, "cat.jpg")
@@ -79,12 +80,12 @@ func TestConsoleUndo(t *testing.T) {
 	time.Sleep(time.Until(empty.Add(time.Millisecond)))
 	for i := range 510 {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new(fmt.Sprint(i)), Body: strings.NewReader("x")})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	wantFiles := func(want int) {
 		t.Helper()
 		list, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: new(harness.Bucket)})
-		if must(t, err); len(list.Contents) != want {
+		if require.NoError(t, err); len(list.Contents) != want {
 			t.Fatalf("%d files, want %d", len(list.Contents), want)
 		}
 	}

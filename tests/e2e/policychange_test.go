@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -21,9 +22,9 @@ func TestPolicyChangesDuringAnUpload(t *testing.T) {
 	s := harness.Start(t)
 	client, bucket, key := harness.SDK(s.S3), harness.Bucket, "k"
 	_, err := client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &bucket, Key: &key, Tagging: new("keep=yes")})
-	must(t, err)
+	require.NoError(t, err)
 	upload, err := client.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key, Tagging: new("keep=yes")})
-	must(t, err)
+	require.NoError(t, err)
 	part := "?partNumber=1&uploadId=" + *upload.UploadId
 
 	const uploads = `"Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::` + harness.Bucket + `/*"`
@@ -31,7 +32,7 @@ func TestPolicyChangesDuringAnUpload(t *testing.T) {
 		t.Helper()
 		text := `{"Version":"2012-10-17","Statement":[{"Effect":"Allow",` + uploads + `}` + deny + `]}`
 		_, err := client.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: &bucket, Policy: &text})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for _, c := range []struct {
 		name, query, condition string
@@ -45,18 +46,18 @@ func TestPolicyChangesDuringAnUpload(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			setPolicy(t, "")
 			conn, err := net.Dial("tcp", strings.TrimPrefix(s.S3, "http://"))
-			must(t, err)
+			require.NoError(t, err)
 			defer conn.Close()
-			must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+			require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 			// The body exceeds the socket buffers, so the handler is running once all but its end is sent.
 			const size = 32 << 20
 			_, err = fmt.Fprintf(conn, "PUT /%s/%s%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", bucket, key, c.query, size, make([]byte, size-1))
-			must(t, err)
+			require.NoError(t, err)
 			setPolicy(t, `,{"Effect":"Deny",`+uploads+`,"Condition":{"StringEquals":{`+c.condition+`}}}`)
 			_, err = fmt.Fprint(conn, "x")
-			must(t, err)
+			require.NoError(t, err)
 			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-			must(t, err)
+			require.NoError(t, err)
 			defer resp.Body.Close()
 			if resp.StatusCode != c.want {
 				t.Errorf("got %s, want %d", resp.Status, c.want)

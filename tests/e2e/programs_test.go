@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -69,7 +70,7 @@ func runPython(t *testing.T, libraries, program string) {
 	libraries = filepath.Join(tools, "python", libraries)
 	needLibraries(t, libraries)
 	compiled, err := filepath.Abs(filepath.Join(tools, "python", "compiled"))
-	must(t, err)
+	require.NoError(t, err)
 	runProgram(t, exec.Command(filepath.Join(libraries, "bin", "python"), "-X", "pycache_prefix="+compiled, filepath.Join("../clients/python", program+".py")))
 }
 

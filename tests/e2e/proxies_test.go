@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -37,7 +38,7 @@ func TestProxies(t *testing.T) {
 	t.Parallel()
 	s := harness.Start(t, "HANGAR_TRUSTED_PROXIES=127.0.0.1")
 	page, err := os.ReadFile("../../docs/operations/proxies.md")
-	must(t, err)
+	require.NoError(t, err)
 	secrets := t.TempDir()
 	args := []string{"init", "secrets", "--data", secrets}
 	for _, name := range proxyNames {
@@ -96,7 +97,7 @@ func installedProxy(t *testing.T, name string) string {
 	path, err := exec.LookPath(name)
 	if err != nil {
 		path, err = filepath.Abs(filepath.Join(tools, "bin", name))
-		must(t, err)
+		require.NoError(t, err)
 	}
 	if _, err := os.Stat(path); err != nil {
 		t.Skipf("%s is not installed: run `make clients`", name)
@@ -117,7 +118,7 @@ func startNginx(t *testing.T, config, addr string) {
 func startCaddy(t *testing.T, config, addr string) {
 	dir := t.TempDir()
 	_, port, err := net.SplitHostPort(addr)
-	must(t, err)
+	require.NoError(t, err)
 	own := "{\n\tadmin off\n\tauto_https disable_redirects\n\tdefault_bind 127.0.0.1\n\thttps_port " + port + "\n}\n"
 	writeFile(t, filepath.Join(dir, "Caddyfile"), []byte(own+config))
 	startProxy(t, addr, []string{"HOME=" + dir, "XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir},
@@ -127,7 +128,7 @@ func startCaddy(t *testing.T, config, addr string) {
 // startHAProxy runs the HAProxy build that the load balancer container uses.
 func startHAProxy(t *testing.T, config, addr string) {
 	folder, err := filepath.Abs(filepath.Join(tools, "haproxy", "usr"))
-	must(t, err)
+	require.NoError(t, err)
 	program := filepath.Join(folder, "sbin", "haproxy")
 	if _, err := os.Stat(program); err != nil {
 		t.Skip("HAProxy is not installed: run `make clients`")
@@ -173,7 +174,7 @@ func startTraefik(t *testing.T, config, addr string) {
 func useProxy(t *testing.T, s *harness.Server, proxy, addr, authority string) {
 	t.Helper()
 	pem, err := os.ReadFile(authority)
-	must(t, err)
+	require.NoError(t, err)
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(pem)
 	web := &http.Client{Transport: &http.Transport{DialContext: harness.DialTo(addr), TLSClientConfig: &tls.Config{RootCAs: pool}}}
@@ -193,11 +194,11 @@ func useProxy(t *testing.T, s *harness.Server, proxy, addr, authority string) {
 		field = "with.in"
 		err = upload()
 	}
-	must(t, err)
+	require.NoError(t, err)
 	got, err := c.GetObject(ctx, object)
-	must(t, err)
+	require.NoError(t, err)
 	back, err := io.ReadAll(got.Body)
-	must(t, err)
+	require.NoError(t, err)
 	if !bytes.Equal(back, body) || got.Metadata[field] != "kept" {
 		t.Errorf("read %d bytes and %v", len(back), got.Metadata)
 	}
@@ -208,21 +209,21 @@ func useProxy(t *testing.T, s *harness.Server, proxy, addr, authority string) {
 		Endpoint: "https://" + proxyNames[1], Region: harness.Region, Bucket: newBucket(t, s),
 		AccessKeyID: harness.AccessKey, SecretAccessKey: harness.SecretKey, HTTP: web,
 	})
-	must(t, err)
-	must(t, items.InsertItem(ctx, "a", "b", "", []byte("old")))
+	require.NoError(t, err)
+	require.NoError(t, items.InsertItem(ctx, "a", "b", "", []byte("old")))
 	item, err := items.ReadItem(ctx, "a", "b")
-	must(t, err)
+	require.NoError(t, err)
 	polled := make(chan string, 1)
 	go func() {
 		item, changed, err := items.PollItem(ctx, "a", "b", item.Token, time.Minute)
 		polled <- fmt.Sprintf("%q %t %v", item.Values, changed, err)
 	}()
-	must(t, items.InsertItem(ctx, "a", "b", item.Token, []byte("new")))
+	require.NoError(t, items.InsertItem(ctx, "a", "b", item.Token, []byte("new")))
 	if got := <-polled; got != `["new"] true <nil>` {
 		t.Errorf("a poll got %s", got)
 	}
 
-	must(t, harness.AdminCallWith(ctx, web, "https://"+proxyNames[2], "GET", "/v2/GetClusterStatus", nil, nil))
+	require.NoError(t, harness.AdminCallWith(ctx, web, "https://"+proxyNames[2], "GET", "/v2/GetClusterStatus", nil, nil))
 }
 
 // refusedEarly slowly uploads a request that Hangar refuses from its headers alone. The response
@@ -244,11 +245,11 @@ func refusedEarly(ctx context.Context, t *testing.T, web *http.Client) {
 		}
 	}()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "https://"+proxyNames[0]+"/"+harness.Bucket+"/refused", io.MultiReader(bytes.NewReader(content(8, 1<<20)), rest))
-	must(t, err)
+	require.NoError(t, err)
 	req.ContentLength = 1 << 30
 	answer, err := web.Do(req)
 	rest.Close()
-	must(t, err)
+	require.NoError(t, err)
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusForbidden {
 		t.Errorf("an upload that nobody signed: %s", answer.Status)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -29,7 +30,7 @@ func TestAThiefCannotDeleteBackups(t *testing.T) {
 
 	thief := harness.SDKWithKey(s.S3, key.AccessKeyID, key.SecretAccessKey)
 	all, err := thief.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	if len(all.Versions) == 0 {
 		t.Fatal("nothing was backed up")
 	}
@@ -43,7 +44,7 @@ func TestAThiefCannotDeleteBackups(t *testing.T) {
 			}
 		}
 		_, err := thief.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: v.Key})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	if _, err := harness.TryCommand(t, env, "restic", "restore", "latest", "--target", target); err == nil {
 		t.Fatal("the backup is there after its deletion")

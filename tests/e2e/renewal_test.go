@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/client/k2v"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -34,7 +35,7 @@ func (h holder) uses(ctx context.Context, t *testing.T, s *harness.Server, bucke
 		return err
 	}
 	items, failed := k2v.New(k2v.Options{Endpoint: s.K2V, Region: harness.Region, Bucket: bucket, AccessKeyID: h.ID, SecretAccessKey: h.Secret})
-	must(t, failed)
+	require.NoError(t, failed)
 	_, failed = items.ReadIndex(ctx, k2v.IndexQuery{})
 	if err == nil {
 		return failed // the secret may have expired between the two requests
@@ -56,7 +57,7 @@ func (h holder) session(t *testing.T, s *harness.Server) (made holder, ends time
 			Expiration      time.Time
 		}
 	}
-	must(t, json.Unmarshal([]byte(harness.Command(t, h.env(t.TempDir(), s.S3), "aws", "sts", "get-session-token", "--output", "json", "--endpoint-url", s.S3)), &out))
+	require.NoError(t, json.Unmarshal([]byte(harness.Command(t, h.env(t.TempDir(), s.S3), "aws", "sts", "get-session-token", "--output", "json", "--endpoint-url", s.S3)), &out))
 	c := out.Credentials
 	return holder{madeKey{c.AccessKeyID, c.SecretAccessKey}, c.SessionToken}, c.Expiration
 }
@@ -71,7 +72,7 @@ func TestRotatedKey(t *testing.T) {
 	hangarOn(t, s, 0, "bucket", "allow", bucket, name, "--read", "--write")
 	renew := func(args ...string) (h holder) {
 		t.Helper()
-		must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, append([]string{"--json", "key", "renew", name}, args...)...)), &h.madeKey))
+		require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, append([]string{"--json", "key", "renew", name}, args...)...)), &h.madeKey))
 		return h
 	}
 	expect := func(when string, want string, all ...holder) {
@@ -85,7 +86,7 @@ func TestRotatedKey(t *testing.T) {
 	session, _ := first.session(t, s)
 	expect("at first", "", first, session)
 	link, err := s3.NewPresignClient(harness.SDKWithKey(s.S3, first.ID, first.Secret)).PresignGetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: aws.String("object")})
-	must(t, err)
+	require.NoError(t, err)
 
 	second := renew("--keep", "1h")
 	late, ends := first.session(t, s)
@@ -94,8 +95,8 @@ func TestRotatedKey(t *testing.T) {
 		t.Errorf("a temporary key lasts until %s, longer than the secret that it was made with", ends)
 	}
 	resp, err := http.Get(link.URL)
-	must(t, err)
-	must(t, resp.Body.Close())
+	require.NoError(t, err)
+	require.NoError(t, resp.Body.Close())
 	if resp.StatusCode != http.StatusOK {
 		t.Errorf("a link signed with the old secret: %s", resp.Status)
 	}

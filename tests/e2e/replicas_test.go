@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -70,14 +71,14 @@ func (m *moving) put(key, body string, more ...func(*s3.PutObjectInput)) *string
 		f(in)
 	}
 	out, err := m.from.PutObject(m.ctx, in)
-	must(m.t, err)
+	require.NoError(m.t, err)
 	return out.VersionId
 }
 
 func (m *moving) remove(key string, version *string) *string {
 	m.t.Helper()
 	out, err := m.from.DeleteObject(m.ctx, &s3.DeleteObjectInput{Bucket: &m.bucket, Key: &key, VersionId: version})
-	must(m.t, err)
+	require.NoError(m.t, err)
 	return out.VersionId
 }
 
@@ -85,7 +86,7 @@ func (m *moving) remove(key string, version *string) *string {
 func (m *moving) ids(c *s3.Client) string {
 	m.t.Helper()
 	out, err := c.ListObjectVersions(m.ctx, &s3.ListObjectVersionsInput{Bucket: &m.bucket})
-	must(m.t, err)
+	require.NoError(m.t, err)
 	var all strings.Builder
 	for _, v := range out.Versions {
 		fmt.Fprintln(&all, *v.Key, *v.VersionId, *v.IsLatest, v.LastModified.Unix())
@@ -124,7 +125,7 @@ func TestMinIOReplicates(t *testing.T) {
 	ctx, b := m.ctx, &m.bucket
 	for _, c := range []*s3.Client{m.from, m.to} {
 		_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: b, ObjectLockEnabledForBucket: aws.Bool(true)})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	for i := range 70 { // more versions than fit in an object's row
 		m.put("existing", fmt.Sprint(i))
@@ -153,7 +154,7 @@ func TestMinIOReplicates(t *testing.T) {
 	m.resync()
 	m.agree("writes")
 	head, err := m.to.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b, Key: aws.String("a"), VersionId: first})
-	if must(t, err); head.ReplicationStatus != types.ReplicationStatusReplica {
+	if require.NoError(t, err); head.ReplicationStatus != types.ReplicationStatusReplica {
 		t.Errorf("the status of a replica is %q", head.ReplicationStatus)
 	}
 
@@ -171,7 +172,7 @@ func TestMinIOReplicates(t *testing.T) {
 	m.agree("the deletion of a version")
 
 	_, err = m.to.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: b, Key: aws.String("a"), VersionId: first})
-	must(t, err)
+	require.NoError(t, err)
 	m.resync()
 	m.agree("a resync of a version that Hangar lost")
 	if status := m.mc("replicate", "status", "old/moving", "--json"); !strings.Contains(status, `"isOnline":true`) {
@@ -184,16 +185,16 @@ func TestMinIOReplicates(t *testing.T) {
 func TestMinIOReplicatesOldObjects(t *testing.T) {
 	m := startMoving(t, "older")
 	_, err := m.from.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = m.to.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket})
-	must(t, err)
+	require.NoError(t, err)
 	m.put("a", "from before versioning")
 	m.put("b", strings.Repeat("b", 100_000))
 	for _, c := range []*s3.Client{m.from, m.to} {
 		_, err = c.PutBucketVersioning(m.ctx, &s3.PutBucketVersioningInput{
 			Bucket: &m.bucket, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
 		})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	m.replicate()
 	m.put("a", "with an id")
@@ -211,7 +212,7 @@ func TestImportBesideReplication(t *testing.T) {
 	m := startMoving(t, "beside")
 	for _, c := range []*s3.Client{m.from, m.to} {
 		_, err := c.CreateBucket(m.ctx, &s3.CreateBucketInput{Bucket: &m.bucket, ObjectLockEnabledForBucket: aws.Bool(true)})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	first := m.put("a", "1")
 	m.put("a", strings.Repeat("long ", 100_000))

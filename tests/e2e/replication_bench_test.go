@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -25,10 +26,10 @@ func BenchmarkReplication(b *testing.B) {
 		buckets++
 		name = fmt.Sprint("bucket-", buckets)
 		_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &name})
-		must(b, err)
+		require.NoError(b, err)
 		on := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
 		_, err = c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &name, VersioningConfiguration: on})
-		must(b, err)
+		require.NoError(b, err)
 		return name
 	}
 	for _, run := range []struct {

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -100,7 +101,7 @@ func copiesEverything(t *testing.T, from, to *side, w *wire) {
 		t.Error("the comparison of equal buckets has written to the target")
 	}
 	copied, err := to.HeadObject(to.ctx, &s3.HeadObjectInput{Bucket: &to.bucket, Key: aws.String("film")})
-	must(t, err)
+	require.NoError(t, err)
 	to.remove("film", copied.VersionId)
 	to.tag(odd, nil, "tampered")
 	theirs := to.put("theirs", "stays")
@@ -174,7 +175,7 @@ func followsRulesOfOwners(t *testing.T, from, to *side) {
 	if from.awaitState("current"); to.keys() != "a/1" {
 		t.Errorf("by prefix, and without --deletes, the target has %s", to.keys())
 	}
-	must(t, rules("arn:aws:s3:::"+to.bucket))
+	require.NoError(t, rules("arn:aws:s3:::"+to.bucket))
 	from.put("a/2", "4")
 	from.put("b/later", "5")
 	from.tag("b/later", nil, "final")
@@ -183,11 +184,11 @@ func followsRulesOfOwners(t *testing.T, from, to *side) {
 		t.Errorf("by tag, and without delete markers, the target has %s", to.keys())
 	}
 	got, err := from.GetBucketReplication(from.ctx, &s3.GetBucketReplicationInput{Bucket: &from.bucket})
-	if must(t, err); *got.ReplicationConfiguration.Rules[0].Filter.And.Prefix != "b/" {
+	if require.NoError(t, err); *got.ReplicationConfiguration.Rules[0].Filter.And.Prefix != "b/" {
 		t.Errorf("the rules come back as %+v", got.ReplicationConfiguration.Rules)
 	}
 	_, err = from.DeleteBucketReplication(from.ctx, &s3.DeleteBucketReplicationInput{Bucket: &from.bucket})
-	must(t, err)
+	require.NoError(t, err)
 	from.says("No rule of the bucket names the target", "status")
 	from.says("no longer replicated", "remove", "--yes")
 	from.says("No bucket is replicated", "list")
@@ -210,7 +211,7 @@ func followsHangarsOwnWork(t *testing.T, from, to *side, s *harness.Server) {
 			Expiration: &types.LifecycleExpiration{Date: aws.Time(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))},
 		}}},
 	})
-	must(t, err)
+	require.NoError(t, err)
 	env := []string{"HANGAR_ADMIN_ENDPOINT=" + s.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
 	harness.Command(t, env, harness.Bin(t, "hangar"), "object", "restore", from.bucket, "restored")
 	eventually(from.ctx, t, "the rule deletes", func() error {
@@ -272,7 +273,7 @@ func namesWhatCannotBeCopied(t *testing.T, from, to *side) {
 	_, err := to.PutObjectLockConfiguration(to.ctx, &s3.PutObjectLockConfigurationInput{
 		Bucket: &to.bucket, ObjectLockConfiguration: &types.ObjectLockConfiguration{ObjectLockEnabled: types.ObjectLockEnabledEnabled},
 	})
-	must(t, err)
+	require.NoError(t, err)
 	from.says("Compared 2 versions", "compare")
 	from.agree(to, true, "once the target has locks")
 }

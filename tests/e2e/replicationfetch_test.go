@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -33,7 +34,7 @@ func TestFetchOrdersByArrival(t *testing.T) {
 	lastYear := smithyhttp.SetHeaderValue("X-Minio-Source-Mtime", time.Now().AddDate(-1, 0, 0).UTC().Format(time.RFC3339))
 	for _, from := range sources {
 		_, err := from.PutObject(from.ctx, &s3.PutObjectInput{Bucket: &from.bucket, Key: aws.String("imported"), Body: strings.NewReader("late")}, s3.WithAPIOptions(lastYear))
-		must(t, err)
+		require.NoError(t, err)
 		from.says("Compared 1 version", "compare")
 	}
 	old.Stop()

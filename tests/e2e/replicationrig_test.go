@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -46,7 +47,7 @@ func newSide(t *testing.T, c *s3.Client, admin, bucket string, kind int) *side {
 	t.Helper()
 	s := &side{t, harness.Context(t), c, bucket, admin}
 	_, err := c.CreateBucket(s.ctx, &s3.CreateBucketInput{Bucket: &bucket, ObjectLockEnabledForBucket: aws.Bool(kind == withLocks)})
-	must(t, err)
+	require.NoError(t, err)
 	if kind == withVersions {
 		s.keepVersions()
 	}
@@ -62,7 +63,7 @@ func (s *side) keepVersions() {
 	s.t.Helper()
 	on := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
 	_, err := s.PutBucketVersioning(s.ctx, &s3.PutBucketVersioningInput{Bucket: &s.bucket, VersioningConfiguration: on})
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 func (s *side) endpoint() string { return *s.Options().BaseEndpoint }
@@ -74,7 +75,7 @@ func (s *side) put(key, body string, more ...func(*s3.PutObjectInput)) (version 
 		f(in)
 	}
 	out, err := s.PutObject(s.ctx, in)
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return out.VersionId
 }
 
@@ -85,7 +86,7 @@ func (s *side) putParts(key string, parts int) {
 	up, err := s.CreateMultipartUpload(s.ctx, &s3.CreateMultipartUploadInput{
 		Bucket: &s.bucket, Key: &key, ContentType: aws.String("video/mp4"), Tagging: aws.String("cut=yes"), Metadata: map[string]string{"camera": "old"},
 	})
-	must(s.t, err)
+	require.NoError(s.t, err)
 	var done []types.CompletedPart
 	for i := range parts + 1 {
 		number, body := aws.Int32(int32(2*i+1)), content(uint64(i), 5<<20)
@@ -93,19 +94,19 @@ func (s *side) putParts(key string, parts int) {
 			body = body[:1000]
 		}
 		out, err := s.UploadPart(s.ctx, &s3.UploadPartInput{Bucket: &s.bucket, Key: &key, UploadId: up.UploadId, PartNumber: number, Body: bytes.NewReader(body)})
-		must(s.t, err)
+		require.NoError(s.t, err)
 		done = append(done, types.CompletedPart{ETag: out.ETag, PartNumber: number})
 	}
 	_, err = s.CompleteMultipartUpload(s.ctx, &s3.CompleteMultipartUploadInput{
 		Bucket: &s.bucket, Key: &key, UploadId: up.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: done},
 	})
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 func (s *side) remove(key string, version *string) (marker *string) {
 	s.t.Helper()
 	out, err := s.DeleteObject(s.ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: &key, VersionId: version})
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return out.VersionId
 }
 
@@ -119,20 +120,20 @@ func (s *side) tag(key string, version *string, state string) {
 		tags := &types.Tagging{TagSet: []types.Tag{{Key: aws.String("state"), Value: &state}}}
 		_, err = s.PutObjectTagging(s.ctx, &s3.PutObjectTaggingInput{Bucket: &s.bucket, Key: &key, VersionId: version, Tagging: tags})
 	}
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 func (s *side) hold(key string, version *string, status types.ObjectLockLegalHoldStatus) {
 	s.t.Helper()
 	_, err := s.PutObjectLegalHold(s.ctx, &s3.PutObjectLegalHoldInput{Bucket: &s.bucket, Key: &key, VersionId: version, LegalHold: &types.ObjectLockLegalHold{Status: status}})
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 func (s *side) retain(key string, version *string, d time.Duration) {
 	s.t.Helper()
 	r := &types.ObjectLockRetention{Mode: types.ObjectLockRetentionModeGovernance, RetainUntilDate: aws.Time(time.Now().Add(d).Truncate(time.Second))}
 	_, err := s.PutObjectRetention(s.ctx, &s3.PutObjectRetentionInput{Bucket: &s.bucket, Key: &key, VersionId: version, Retention: r})
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 // inventory describes the content and metadata of every version in the bucket, in listing order,
@@ -148,7 +149,7 @@ func (s *side) inventory(ids bool) string {
 	}
 	for pages := s3.NewListObjectVersionsPaginator(s, &s3.ListObjectVersionsInput{Bucket: &s.bucket}); pages.HasMorePages(); {
 		page, err := pages.NextPage(s.ctx)
-		must(s.t, err)
+		require.NoError(s.t, err)
 		for _, v := range page.Versions {
 			versions = append(versions, name(v.Key, v.VersionId, v.IsLatest, v.LastModified)+" "+s.describe(v.Key, v.VersionId))
 		}
@@ -166,11 +167,11 @@ func (s *side) describe(key, version *string) string {
 	}
 	defer o.Body.Close()
 	body, err := io.ReadAll(o.Body)
-	must(s.t, err)
+	require.NoError(s.t, err)
 	var tags []string
 	if aws.ToInt32(o.TagCount) > 0 {
 		out, err := s.GetObjectTagging(s.ctx, &s3.GetObjectTaggingInput{Bucket: &s.bucket, Key: key, VersionId: version})
-		must(s.t, err)
+		require.NoError(s.t, err)
 		for _, tag := range out.TagSet {
 			tags = append(tags, *tag.Key+"="+*tag.Value)
 		}
@@ -185,7 +186,7 @@ func (s *side) describe(key, version *string) string {
 func (s *side) keys() string {
 	s.t.Helper()
 	out, err := s.ListObjectsV2(s.ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket})
-	must(s.t, err)
+	require.NoError(s.t, err)
 	var keys []string
 	for _, o := range out.Contents {
 		keys = append(keys, *o.Key)
@@ -217,7 +218,7 @@ func (s *side) says(text, command string, args ...string) {
 
 func (s *side) key() aws.Credentials {
 	key, err := s.Options().Credentials.Retrieve(s.ctx)
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return key
 }
 
@@ -305,7 +306,7 @@ type wire struct {
 
 func newWire(t testing.TB, to string) *wire {
 	store, err := url.Parse(to)
-	must(t, err)
+	require.NoError(t, err)
 	w := &wire{}
 	proxy := &httputil.ReverseProxy{
 		Rewrite:  func(r *httputil.ProxyRequest) { r.SetURL(store); r.Out.Host = r.In.Host },

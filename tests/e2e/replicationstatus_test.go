@@ -7,6 +7,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -19,7 +20,7 @@ func TestReplicationStatusOfObjects(t *testing.T) {
 		status := func(s *side, key string, version *string) string {
 			t.Helper()
 			head, err := s.HeadObject(s.ctx, &s3.HeadObjectInput{Bucket: &s.bucket, Key: &key, VersionId: version})
-			must(t, err)
+			require.NoError(t, err)
 			return string(head.ReplicationStatus)
 		}
 		want := func(s *side, key string, version *string, want string) {

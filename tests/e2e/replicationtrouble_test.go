@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -151,7 +152,7 @@ func goesOnWithParts(t *testing.T, from, to *side) {
 	})
 	from.agree(to, true, "after the line was cut")
 	left, err := to.ListMultipartUploads(to.ctx, &s3.ListMultipartUploadsInput{Bucket: &to.bucket})
-	if must(t, err); firsts.Load() != 1 || len(left.Uploads) > 0 {
+	if require.NoError(t, err); firsts.Load() != 1 || len(left.Uploads) > 0 {
 		t.Errorf("the first part was sent %d times, and %d uploads are left", firsts.Load(), len(left.Uploads))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -22,12 +23,12 @@ func TestRestoreRepairsALostDisk(t *testing.T) {
 	t.Parallel()
 	ctx, disk, spare, place := harness.Context(t), t.TempDir(), t.TempDir(), t.TempDir()
 	s := harness.Start(t, "HANGAR_BLOCKS_DATA_DIRS="+disk)
-	must(t, put(ctx, harness.SDK(s.S3), "whole", content(1, 3<<20)))
-	must(t, put(ctx, harness.SDK(s.S3), "changed", content(2, 2<<20)))
+	require.NoError(t, put(ctx, harness.SDK(s.S3), "whole", content(1, 3<<20)))
+	require.NoError(t, put(ctx, harness.SDK(s.S3), "changed", content(2, 2<<20)))
 	hangarOn(t, s, 0, "backup", place, "--new")
-	must(t, put(ctx, harness.SDK(s.S3), "changed", content(3, 2<<20)))
+	require.NoError(t, put(ctx, harness.SDK(s.S3), "changed", content(3, 2<<20)))
 	s.Stop()
-	must(t, os.RemoveAll(disk))
+	require.NoError(t, os.RemoveAll(disk))
 	s = harness.StartOn(t, s.Dir, "HANGAR_BLOCKS_DATA_DIRS="+disk+"=lost,"+spare)
 	c := harness.SDK(s.S3)
 
@@ -39,7 +40,7 @@ func TestRestoreRepairsALostDisk(t *testing.T) {
 	hangarOn(t, s, 0, "restore", place, "--bucket", harness.Bucket, "--overwrite")
 	for key, want := range map[string][]byte{"whole": content(1, 3<<20), "changed": content(2, 2<<20)} {
 		got, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: &key})
-		must(t, err)
+		require.NoError(t, err)
 		if body, err := io.ReadAll(got.Body); err != nil || string(body) != string(want) {
 			t.Errorf("%s has %d bytes, %v", key, len(body), err)
 		}
@@ -55,29 +56,29 @@ func TestRestoreIsComplete(t *testing.T) {
 	c, bucket, key := harness.SDK(s.S3), aws.String(harness.Bucket), aws.String("cat")
 	_, err := c.PutBucketOwnershipControls(ctx, &s3.PutBucketOwnershipControlsInput{Bucket: bucket, OwnershipControls: &types.OwnershipControls{
 		Rules: []types.OwnershipControlsRule{{ObjectOwnership: types.ObjectOwnershipObjectWriter}}}})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: key, Body: strings.NewReader("picture"), ACL: types.ObjectCannedACLPublicRead})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{
 		Rules: []types.LifecycleRule{{ID: aws.String("tmp"), Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: aws.String("tmp/")},
 			Expiration: &types.LifecycleExpiration{Days: aws.Int32(1)}}}}})
-	must(t, err)
+	require.NoError(t, err)
 	hangarOn(t, s, 0, "backup", place, "--new")
 	_, err = c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: key})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = c.DeleteBucketLifecycle(ctx, &s3.DeleteBucketLifecycleInput{Bucket: bucket})
-	must(t, err)
+	require.NoError(t, err)
 
 	if out := hangarOn(t, s, 0, "restore", place); !strings.Contains(out, "lifecycle of bucket "+harness.Bucket) {
 		t.Errorf("nothing is said of the lifecycle rules that are not back: %s", out)
 	}
 	answer, err := http.Get(s.S3 + "/" + harness.Bucket + "/cat")
-	must(t, err)
-	if must(t, answer.Body.Close()); answer.StatusCode != http.StatusOK {
+	require.NoError(t, err)
+	if require.NoError(t, answer.Body.Close()); answer.StatusCode != http.StatusOK {
 		t.Errorf("who has no key gets %s", answer.Status)
 	}
 	var done struct{ Set []any }
-	must(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--settings", "--json")), &done))
+	require.NoError(t, json.Unmarshal([]byte(hangarOn(t, s, 0, "restore", place, "--settings", "--json")), &done))
 	rules, err := c.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: bucket})
 	if err != nil || len(rules.Rules) != 1 || len(done.Set) > 0 {
 		t.Errorf("%+v, %v; left: %v", rules, err, done.Set)

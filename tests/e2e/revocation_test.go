@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -38,7 +39,7 @@ func (u revocable) create() {
 
 func (u revocable) grant(operation string) {
 	var b struct{ ID string }
-	must(u.t, harness.AdminCall(u.Admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias=data", nil, &b))
+	require.NoError(u.t, harness.AdminCall(u.Admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias=data", nil, &b))
 	u.adminAPI(operation, anyJSON{"bucketId": b.ID, "accessKeyId": u.AccessKeyID, "permissions": anyJSON{"read": true, "write": true}}, nil)
 }
 

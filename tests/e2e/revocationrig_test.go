@@ -21,6 +21,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"golang.org/x/crypto/argon2"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -46,7 +47,7 @@ func startMinIOMode(t *testing.T, env ...string) minioServer {
 
 func (s minioServer) request(method, url, body string, header ...string) *http.Request {
 	r, err := http.NewRequestWithContext(s.ctx, method, url, strings.NewReader(body))
-	must(s.t, err)
+	require.NoError(s.t, err)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
@@ -59,7 +60,7 @@ func (s minioServer) signed(as aws.Credentials, method, url, body string, header
 	if strings.HasPrefix(url, s.K2V+"/") {
 		service = "k2v"
 	}
-	must(s.t, v4.NewSigner().SignHTTP(s.ctx, as, r, "UNSIGNED-PAYLOAD", service, harness.Region, time.Now()))
+	require.NoError(s.t, v4.NewSigner().SignHTTP(s.ctx, as, r, "UNSIGNED-PAYLOAD", service, harness.Region, time.Now()))
 	return r
 }
 
@@ -124,21 +125,21 @@ var rootCipher = sync.OnceValue(func() cipher.AEAD {
 
 func (s minioServer) adminAPI(operation string, in, out any) {
 	s.t.Helper()
-	must(s.t, harness.AdminCall(s.Admin, http.MethodPost, "/v2/"+operation, in, out))
+	require.NoError(s.t, harness.AdminCall(s.Admin, http.MethodPost, "/v2/"+operation, in, out))
 }
 
 func (s minioServer) assumeRole(as aws.Credentials) aws.Credentials {
 	s.t.Helper()
 	const form = "Action=AssumeRole&Version=2011-06-15"
 	r := s.request(http.MethodPost, s.S3+"/", form, "Content-Type", "application/x-www-form-urlencoded")
-	must(s.t, v4.NewSigner().SignHTTP(s.ctx, as, r, fmt.Sprintf("%x", sum([]byte(form))), "sts", harness.Region, time.Now()))
+	require.NoError(s.t, v4.NewSigner().SignHTTP(s.ctx, as, r, fmt.Sprintf("%x", sum([]byte(form))), "sts", harness.Region, time.Now()))
 	_, body := s.must(r)
 	var out struct {
 		ID     string `xml:"AssumeRoleResult>Credentials>AccessKeyId"`
 		Secret string `xml:"AssumeRoleResult>Credentials>SecretAccessKey"`
 		Token  string `xml:"AssumeRoleResult>Credentials>SessionToken"`
 	}
-	must(s.t, xml.Unmarshal([]byte(body), &out))
+	require.NoError(s.t, xml.Unmarshal([]byte(body), &out))
 	return aws.Credentials{AccessKeyID: out.ID, SecretAccessKey: out.Secret, SessionToken: out.Token}
 }
 
@@ -152,7 +153,7 @@ func (s minioServer) lists(as aws.Credentials) probe {
 func (s minioServer) presigns(as aws.Credentials) probe {
 	r := s.request(http.MethodGet, s.S3+"/data?X-Amz-Expires=3600", "")
 	url, _, err := v4.NewSigner().PresignHTTP(s.ctx, as, r, "UNSIGNED-PAYLOAD", "s3", harness.Region, time.Now())
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return func() bool { return s.succeeds(s.request(http.MethodGet, url, "")) }
 }
 
@@ -181,7 +182,7 @@ func (s minioServer) signsIn(as aws.Credentials) probe {
 // server ends the stream.
 func (s minioServer) streams(as aws.Credentials, path, marker string) probe {
 	resp, err := http.DefaultClient.Do(s.signed(as, http.MethodGet, s.S3+path, "")) //nolint:bodyclose // the probe closes it
-	must(s.t, err)
+	require.NoError(s.t, err)
 	if resp.StatusCode != http.StatusOK {
 		s.t.Fatalf("%s: %s", path, resp.Status)
 	}
@@ -191,7 +192,7 @@ func (s minioServer) streams(as aws.Credentials, path, marker string) probe {
 		for chunk := make([]byte, 4096); !bytes.Contains(read, []byte(marker)); {
 			n, err := resp.Body.Read(chunk)
 			if read = append(read, chunk[:n]...); err != nil {
-				must(s.t, s.ctx.Err())
+				require.NoError(s.t, s.ctx.Err())
 				break
 			}
 		}
@@ -214,7 +215,7 @@ func (s minioServer) uploads(as aws.Credentials) probe {
 	r.Body, r.GetBody = rest, nil
 	answer := s.begins(r)
 	_, err := w.Write(make([]byte, part)) // returns after the server has accepted the headers
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return func() bool {
 		_, _ = w.Write(make([]byte, part)) // fails if the server has refused already
 		w.Close()

@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/klauspost/compress/zstd"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -89,19 +90,19 @@ func TestStolenDisks(t *testing.T) {
 	_, err := harness.SDK(c.S3[0]).PutObject(ctx, &s3.PutObjectInput{
 		Bucket: aws.String(harness.Bucket), Key: aws.String(visible), Tagging: aws.String(url.Values{mark: {mark}}.Encode()),
 	})
-	must(t, err)
+	require.NoError(t, err)
 	items := itemsOf(t, c.K2V[0], harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey})
-	must(t, items.InsertItem(ctx, "p", "small", "", []byte(mark)))
-	must(t, items.InsertItem(ctx, "p", "large", "", []byte(strings.Repeat(mark, 1000))))
+	require.NoError(t, items.InsertItem(ctx, "p", "small", "", []byte(mark)))
+	require.NoError(t, items.InsertItem(ctx, "p", "large", "", []byte(strings.Repeat(mark, 1000))))
 	var first, renewed struct{ AccessKeyID, SecretAccessKey string }
 	var token struct{ SecretToken string }
-	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateKey", map[string]any{"name": "app"}, &first))
-	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/RenewKey?id="+first.AccessKeyID, map[string]any{}, &renewed))
-	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateAdminToken", map[string]any{"name": "app", "scope": []string{"*"}}, &token))
+	require.NoError(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateKey", map[string]any{"name": "app"}, &first))
+	require.NoError(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/RenewKey?id="+first.AccessKeyID, map[string]any{}, &renewed))
+	require.NoError(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/CreateAdminToken", map[string]any{"name": "app", "scope": []string{"*"}}, &token))
 	harness.Command(t, []string{"HANGAR_ADMIN_ENDPOINT=" + c.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, harness.Bin(t, "hangar"), "backup", place, "--new")
 	c.Stop()
 	// These files hold the local command line's credentials for the development cluster.
-	must(t, errors.Join(os.Remove(filepath.Join(c.Dir, "credentials.json")), os.Remove(filepath.Join(c.Dir, "cluster.json"))))
+	require.NoError(t, errors.Join(os.Remove(filepath.Join(c.Dir, "credentials.json")), os.Remove(filepath.Join(c.Dir, "cluster.json"))))
 	for _, dir := range []string{c.Dir, place} {
 		unfound(t, dir, mark, "text/secret", root.text, harness.SecretKey, first.SecretAccessKey, renewed.SecretAccessKey, token.SecretToken)
 		if holds(dir, visible) == nil || holds(dir, first.AccessKeyID) == nil {
@@ -121,7 +122,7 @@ func TestMissingSealKey(t *testing.T) {
 	put := func(key, body string) {
 		t.Helper()
 		_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: &key, Body: strings.NewReader(body)})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	read := func(key string) (string, error) {
 		out, err := c.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: &key})
@@ -160,7 +161,7 @@ func TestMissingSealKey(t *testing.T) {
 	s.Stop()
 	s.RestartFailing()
 	text, err := os.ReadFile(file)
-	must(t, err)
+	require.NoError(t, err)
 	id := string(text[len("# key ") : len("# key ")+8])
 	if _, err := read("sealed"); code(err) != "KMS.NotFoundException" || !strings.Contains(err.Error(), id) || !strings.Contains(err.Error(), "HANGAR_SEAL_KEY") {
 		t.Errorf("without the key: %v", err)

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -85,7 +86,7 @@ func TestSealKeysChange(t *testing.T) {
 	fillStore(ctx, t, s, c)
 	other := makeKey(t, s, "other")
 	items := itemsOf(t, s.K2V, harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey})
-	must(t, items.InsertItem(ctx, "p", "s", "", []byte("an old item")))
+	require.NoError(t, items.InsertItem(ctx, "p", "s", "", []byte("an old item")))
 	want := everything(ctx, t, c, harness.Bucket)
 	if out := hangarOn(t, s, 0, "seal", "status"); !strings.Contains(out, "HANGAR_SEAL_KEY_FILE") {
 		t.Errorf("the status does not say what to do:\n%s", out)
@@ -104,7 +105,7 @@ func TestSealKeysChange(t *testing.T) {
 	hangarOn(t, s, 0, "seal", "key", "rotate", "payroll")
 	named := &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("rotated"), ServerSideEncryption: types.ServerSideEncryptionAwsKms, SSEKMSKeyId: aws.String("payroll")}
 	_, err := c.PutObject(ctx, named)
-	must(t, err)
+	require.NoError(t, err)
 	hangarOn(t, s, 0, "seal", "key", "retire", "payroll")
 	if _, err := c.PutObject(ctx, named); code(err) != "KMS.DisabledException" {
 		t.Errorf("with a retired key: %v", err)
@@ -131,7 +132,7 @@ func TestSealKeysChange(t *testing.T) {
 	hangarOn(t, fresh, 0, "restore", place)
 	sameObjects(t, "restored", everything(ctx, t, harness.SDK(fresh.S3), harness.Bucket), want)
 	_, err = harness.SDKWithKey(fresh.S3, other.ID, other.Secret).ListBuckets(ctx, &s3.ListBucketsInput{})
-	must(t, err)
+	require.NoError(t, err)
 	item, err := itemsOf(t, fresh.K2V, harness.Bucket, &gatewayKey{ID: harness.AccessKey, Secret: harness.SecretKey}).ReadItem(ctx, "p", "s")
 	if err != nil || !strings.Contains(fmt.Sprintf("%s", item.Values), "an old item") {
 		t.Errorf("the item: %v, %v", item, err)
@@ -145,14 +146,14 @@ func TestAllRootKeysAreLost(t *testing.T) {
 	lost, young := newRootKey(t), newRootKey(t)
 	s, ctx := harness.Start(t, "HANGAR_SEAL_KEY="+lost), harness.Context(t)
 	c, env := harness.SDK(s.S3), slices.DeleteFunc(slices.Clone(s.Env), func(e string) bool { return strings.HasPrefix(e, "HANGAR_SEAL") })
-	must(t, put(ctx, c, "old", []byte("old")))
+	require.NoError(t, put(ctx, c, "old", []byte("old")))
 	restartLockedOut(s, env, "HANGAR_SEAL_KEY="+young)
 	if err := put(ctx, c, "young", nil); code(err) != "KMS.NotFoundException" {
 		t.Errorf("with a wrong key: %v", err)
 	}
 	hangarOn(t, s, 0, "seal", "reset", "--yes")
 	restartWith(s, env, "HANGAR_SEAL_KEY="+young) // the restart sets the default key's secret again
-	must(t, put(ctx, c, "young", []byte("young")))
+	require.NoError(t, put(ctx, c, "young", []byte("young")))
 	if _, err := get(ctx, c, "old"); code(err) != "KMS.NotFoundException" {
 		t.Errorf("without its key: %v", err)
 	}
@@ -172,15 +173,15 @@ func TestRulesMatchEncryptedTags(t *testing.T) {
 	c, bucket, env := harness.SDK(s.S3), aws.String(harness.Bucket), s.Env
 	for key, tags := range map[string]string{"goes": "kind=log&a=b", "stays": "kind=diary"} {
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: &key, Tagging: &tags})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	_, err := c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{
 		Status: types.ExpirationStatusEnabled, Expiration: &types.LifecycleExpiration{Days: aws.Int32(1)},
 		Filter: &types.LifecycleRuleFilter{Tag: &types.Tag{Key: aws.String("kind"), Value: aws.String("log")}},
 	}}}})
-	must(t, err)
+	require.NoError(t, err)
 	s.Stop()
-	must(t, os.Remove(filepath.Join(s.Dir, "meta", "work.json"))) // resets the workers' schedules
+	require.NoError(t, os.Remove(filepath.Join(s.Dir, "meta", "work.json"))) // resets the workers' schedules
 	restartWith(s, env, "HANGAR_TEST_CLOCK_OFFSET=49h")
 	eventually(ctx, t, "an object expires", func() error {
 		var info struct{ Objects int64 }
@@ -191,7 +192,7 @@ func TestRulesMatchEncryptedTags(t *testing.T) {
 	})
 	restartWith(s, env)
 	_, err = get(ctx, c, "stays")
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // TestRootKeyInVault runs with the real Vault or OpenBao that HANGAR_TEST_VAULT names.
@@ -213,13 +214,15 @@ func TestRootKeyInVault(t *testing.T) {
 		}
 		return err
 	}
-	policy := func(text string) { must(t, order("sys/policies/acl/hangar", map[string]string{"policy": text})) }
+	policy := func(text string) {
+		require.NoError(t, order("sys/policies/acl/hangar", map[string]string{"policy": text}))
+	}
 	const allowed = `path "transit/+/hangar" { capabilities = ["update"] }`
 	vault.AwaitHealthy("http://" + addr + "/v1/sys/health")
 	eventually(ctx, t, "Vault has a transit engine", func() error { return order("sys/mounts/transit", map[string]string{"type": "transit"}) })
-	must(t, order("transit/keys/hangar", struct{}{}))
+	require.NoError(t, order("transit/keys/hangar", struct{}{}))
 	policy(allowed)
-	must(t, order("auth/token/create", map[string]any{"id": "of-hangar", "policies": []string{"hangar"}}))
+	require.NoError(t, order("auth/token/create", map[string]any{"id": "of-hangar", "policies": []string{"hangar"}}))
 
 	file, settings := filepath.Join(home, "seal.key"), []string{"HANGAR_SEAL_VAULT_ADDR=http://" + addr, "HANGAR_SEAL_VAULT_TOKEN=of-hangar"}
 	words := strings.Fields(harness.Command(t, settings, harness.Bin(t, "hangar"), "seal", "key", "new", file, "--vault", "hangar"))
@@ -227,11 +230,11 @@ func TestRootKeyInVault(t *testing.T) {
 	unfound(t, home, paper)
 	s := harness.Start(t, append(settings, "HANGAR_SEAL_KEY_FILE="+file)...)
 	c, env := harness.SDK(s.S3), s.Env
-	must(t, put(ctx, c, "k", []byte("content")))
+	require.NoError(t, put(ctx, c, "k", []byte("content")))
 
-	must(t, order("transit/keys/hangar/rotate", struct{}{}))
+	require.NoError(t, order("transit/keys/hangar/rotate", struct{}{}))
 	writeFile(t, file, []byte(harness.Command(t, settings, harness.Bin(t, "hangar"), "seal", "key", "wrap", file, "--vault", "hangar")))
-	must(t, order("transit/keys/hangar/config", map[string]int{"min_decryption_version": 2}))
+	require.NoError(t, order("transit/keys/hangar/config", map[string]int{"min_decryption_version": 2}))
 	policy(`path "transit/+/hangar" { capabilities = ["deny"] }`)
 	restartLockedOut(s, env)
 	if _, err := get(ctx, c, "k"); code(err) != "KMS.NotFoundException" || !strings.Contains(err.Error(), "key service") || !strings.Contains(s.Output(), "permission denied") {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -32,18 +33,18 @@ func TestSite(t *testing.T) {
 
 	url := "http://" + site + ".localhost:" + addr[strings.LastIndexByte(addr, ':')+1:]
 	p := openPage(t)
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(url)))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(url)))
 	if got := p.script(`return document.title + ' ' + getComputedStyle(document.querySelector('a')).color`); got != `"Home rgb(1, 2, 3)"` {
 		t.Errorf("the page is %s", got)
 	}
-	must(t, chromedp.Do(p.ctx, chromedp.Navigate(url+"/blog")))
+	require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(url+"/blog")))
 	p.shows("A page of a folder")
 
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/none", nil)
-	must(t, err)
+	require.NoError(t, err)
 	r.Host = site + ".localhost"
 	resp, err := http.DefaultClient.Do(r)
-	must(t, err)
+	require.NoError(t, err)
 	defer resp.Body.Close()
 	if b, err := io.ReadAll(resp.Body); resp.StatusCode != http.StatusNotFound || !strings.Contains(string(b), "Nothing here") {
 		t.Errorf("%d %s, %v", resp.StatusCode, b, err)

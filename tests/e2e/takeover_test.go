@@ -26,6 +26,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -117,13 +118,13 @@ func (v *minioVolume) hangar(exit int, want string, args ...string) {
 func (v *minioVolume) put(bucket, key, body string, options ...func(*s3.Options)) {
 	v.t.Helper()
 	_, err := v.root.PutObject(v.ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(body)}, options...)
-	must(v.t, err)
+	require.NoError(v.t, err)
 }
 
 // files hashes everything on the drives except Hangar's folders.
 func (v *minioVolume) files() map[string][sha256.Size]byte {
 	all := map[string][sha256.Size]byte{}
-	must(v.t, filepath.WalkDir(v.dir, func(path string, e fs.DirEntry, err error) error {
+	require.NoError(v.t, filepath.WalkDir(v.dir, func(path string, e fs.DirEntry, err error) error {
 		if err == nil && strings.HasPrefix(e.Name(), ".hangar") {
 			return fs.SkipDir
 		}
@@ -144,7 +145,7 @@ func (v *minioVolume) addUsers() {
 		"no-writes": `{"Effect":"Deny","Action":["s3:PutObject"],"Resource":["arn:aws:s3:::plain/*"]}`,
 		"get":       `{"Effect":"Allow","Action":["s3:GetObject"],"Resource":["arn:aws:s3:::plain/*"]},{"Effect":"Allow","Action":["admin:ServerInfo"]}`,
 	} {
-		must(v.t, os.WriteFile(filepath.Join(v.mc, name), []byte(`{"Version":"2012-10-17","Statement":[`+statement+`]}`), 0o600))
+		require.NoError(v.t, os.WriteFile(filepath.Join(v.mc, name), []byte(`{"Version":"2012-10-17","Statement":[`+statement+`]}`), 0o600))
 	}
 	v.admin(strings.ReplaceAll(`
 		admin policy create m no-writes DIR/no-writes
@@ -178,7 +179,7 @@ func (v *minioVolume) rights(endpoint string) (all string) {
 		if _, err := c.PutObject(v.ctx, &s3.PutObjectInput{Bucket: aws.String("plain"), Key: probe}); err == nil {
 			all += "w"
 			_, err = c.DeleteObject(v.ctx, &s3.DeleteObjectInput{Bucket: aws.String("plain"), Key: probe})
-			must(v.t, err)
+			require.NoError(v.t, err)
 		}
 		all += " "
 	}
@@ -206,13 +207,13 @@ func (v *minioVolume) stall(object string) (resume func()) {
 	if err != nil || len(parts) != 1 {
 		v.t.Fatalf("parts %q, %v", parts, err)
 	}
-	must(v.t, os.Rename(parts[0], v.mc+"/shard"))
-	must(v.t, exec.CommandContext(v.t.Context(), "mkfifo", "-m", "600", parts[0]).Run())
+	require.NoError(v.t, os.Rename(parts[0], v.mc+"/shard"))
+	require.NoError(v.t, exec.CommandContext(v.t.Context(), "mkfifo", "-m", "600", parts[0]).Run())
 	return func() {
 		pipe, err := os.OpenFile(parts[0], os.O_RDWR, 0)
-		must(v.t, err)
+		require.NoError(v.t, err)
 		v.t.Cleanup(func() { pipe.Close() })
-		must(v.t, os.Rename(v.mc+"/shard", parts[0]))
+		require.NoError(v.t, os.Rename(v.mc+"/shard", parts[0]))
 	}
 }
 
@@ -271,7 +272,7 @@ func TestTakeover(t *testing.T) {
 		t.Error("MinIO's files have changed")
 	}
 
-	must(t, os.WriteFile(v.dir+"/d2/plain/notes.txt", nil, 0o600))
+	require.NoError(t, os.WriteFile(v.dir+"/d2/plain/notes.txt", nil, 0o600))
 	v.put("plain", "packed.txt", "overwritten")
 	v.admin("rm m/plain/sealed")
 	v.hangar(6, `"plain/sealed"`, "minio", "cleanup", "--yes")
@@ -304,7 +305,7 @@ func TestTakeoverAndBack(t *testing.T) {
 	expect := func(p *harness.Process, want string) {
 		t.Helper()
 		out, err := v.root.ListObjectsV2(v.ctx, &s3.ListObjectsV2Input{Bucket: aws.String("plain")})
-		must(t, err)
+		require.NoError(t, err)
 		var keys []string
 		for _, o := range out.Contents {
 			keys = append(keys, *o.Key)
@@ -331,7 +332,7 @@ func TestTakeoverAndBack(t *testing.T) {
 	p.Stop()
 	p = v.awaitLog(v.startHangar(), ready) // MinIO has changed nothing
 	expect(p, "a b")
-	must(t, os.Mkdir(v.dir+"/d1/folder", 0o700))
+	require.NoError(t, os.Mkdir(v.dir+"/d1/folder", 0o700))
 	v.await(p, func() bool {
 		_, err := v.root.HeadBucket(v.ctx, &s3.HeadBucketInput{Bucket: aws.String("folder")})
 		return err == nil
@@ -342,7 +343,7 @@ func TestTakeoverAndBack(t *testing.T) {
 	v.put("plain", "c", "of MinIO")
 	v.put("plain", "lost", "of MinIO")
 	p.Stop()
-	must(t, os.WriteFile(v.dir+"/d1/plain/lost/xl.meta", []byte("corrupt"), 0o600))
+	require.NoError(t, os.WriteFile(v.dir+"/d1/plain/lost/xl.meta", []byte("corrupt"), 0o600))
 	v.refusesToStart(nil, "MinIO has changed objects", "HANGAR_MINIO_TAKEOVER=again")
 	v.refusesToStart([]string{"HANGAR_MINIO_TAKEOVER=again"}, "failed: plain/lost", "HANGAR_MINIO_TAKEOVER=partial")
 	p = v.awaitLog(v.startHangar("HANGAR_MINIO_TAKEOVER=partial", "MINIO_NOTIFY_WEBHOOK_ENABLE_HOOK=off"), ready)
@@ -371,12 +372,12 @@ func TestMinIOCertificates(t *testing.T) {
 	t.Parallel()
 	v := newMinIOVolume(t, "d1", "MINIO_DEFAULT_BUCKETS=photos")
 	public, private, err := ed25519.GenerateKey(nil)
-	must(t, err)
+	require.NoError(t, err)
 	template := &x509.Certificate{DNSNames: []string{"minio"}, NotAfter: time.Now().Add(time.Hour)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	must(t, err)
+	require.NoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(private)
-	must(t, err)
+	require.NoError(t, err)
 	v.writeCertificate("public.crt", "CERTIFICATE", certificate)
 	v.writeCertificate("private.key", "PRIVATE KEY", key)
 	v.awaitLog(v.startHangar(), "Hangar is ready")
@@ -387,6 +388,6 @@ func TestMinIOCertificates(t *testing.T) {
 
 func (v *minioVolume) writeCertificate(name, kind string, content []byte) {
 	path := filepath.Join(v.home, ".minio", "certs", name)
-	must(v.t, os.MkdirAll(filepath.Dir(path), 0o700))
-	must(v.t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: content}), 0o600))
+	require.NoError(v.t, os.MkdirAll(filepath.Dir(path), 0o700))
+	require.NoError(v.t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: content}), 0o600))
 }

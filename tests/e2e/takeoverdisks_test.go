@@ -7,25 +7,26 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
 
 func (v *minioVolume) fill(objects, size int) (facts drills.Facts) {
-	must(v.t, facts.CreateBucket(v.ctx, v.root, harness.Bucket))
+	require.NoError(v.t, facts.CreateBucket(v.ctx, v.root, harness.Bucket))
 	for i := range objects {
 		body := make([]byte, size)
 		rand.Read(body)
-		must(v.t, facts.Put(v.ctx, v.root, fmt.Sprint(i), string(body)))
+		require.NoError(v.t, facts.Put(v.ctx, v.root, fmt.Sprint(i), string(body)))
 	}
 	return facts
 }
 
 // startWithout replaces the container of a killed server, and loses one drive.
 func (v *minioVolume) startWithout(drive string) *harness.Process {
-	must(v.t, os.RemoveAll(v.home))
-	must(v.t, os.Rename(drive, drive+"-lost"))
-	must(v.t, os.Mkdir(drive, 0o700))
+	require.NoError(v.t, os.RemoveAll(v.home))
+	require.NoError(v.t, os.Rename(drive, drive+"-lost"))
+	require.NoError(v.t, os.Mkdir(drive, 0o700))
 	return v.awaitLog(v.startHangar(), "Hangar is ready")
 }
 
@@ -38,14 +39,14 @@ func TestTakeoverKeepsRedundancy(t *testing.T) {
 	v.awaitLog(v.startHangar(), "Hangar is ready").Kill()
 
 	p = v.startWithout(v.dir + "/d1")
-	must(t, facts.Check(v.ctx, v.root))
+	require.NoError(t, facts.Check(v.ctx, v.root))
 	v.hangar(6, "--accept-no-redundancy", "minio", "cleanup", "--yes", "--force")
 	v.hangar(0, "complete", "disk", "replace", v.dir+"/d1")
 	v.hangar(0, "are deleted", "minio", "cleanup", "--yes", "--force")
 	p.Kill()
 
 	v.startWithout(v.dir + "/d3")
-	must(t, facts.Check(v.ctx, v.root))
+	require.NoError(t, facts.Check(v.ctx, v.root))
 }
 
 func TestTakeoverWithSpaceForOneCopy(t *testing.T) {
@@ -71,7 +72,7 @@ func TestTakeoverWithSpaceForOneCopy(t *testing.T) {
 	harness.Command(t, nil, "mv", v.dir+"/d2/.hangar", v.dir+"/d2/.lost")
 	p.Kill()
 	v.awaitLog(v.startHangar(), "Hangar is ready")
-	must(t, facts.Check(v.ctx, v.root))
+	require.NoError(t, facts.Check(v.ctx, v.root))
 }
 
 // TestSpreadStoreBecomesRedundant converts the layout on the drives that release 1.0 has made.
@@ -80,9 +81,9 @@ func TestSpreadStoreBecomesRedundant(t *testing.T) {
 	v := newMinIOVolume(t, "d{1...3}")
 	folders := []string{v.dir + "/d2/.hangar-blocks", v.dir + "/d3/.hangar-blocks"}
 	for _, dir := range folders {
-		must(t, os.MkdirAll(dir, 0o700))
+		require.NoError(t, os.MkdirAll(dir, 0o700))
 	}
-	must(t, os.MkdirAll(v.dir+"/d1/.hangar", 0o700))
+	require.NoError(t, os.MkdirAll(v.dir+"/d1/.hangar", 0o700))
 	p := v.awaitLog(v.startHangar("HANGAR_BLOCKS_DATA_DIRS=main,"+strings.Join(folders, ",")), "Hangar is ready")
 	facts := v.fill(12, 200_000)
 	p.Stop()
@@ -93,5 +94,5 @@ func TestSpreadStoreBecomesRedundant(t *testing.T) {
 	v.hangar(0, "complete", "disk", "copies", "2")
 	p.Stop()
 	v.startWithout(v.dir + "/d1")
-	must(t, facts.Check(v.ctx, v.root))
+	require.NoError(t, facts.Check(v.ctx, v.root))
 }

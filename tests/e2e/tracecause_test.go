@@ -21,6 +21,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -29,17 +30,17 @@ import (
 func sendSigned(t *testing.T, service, secret, method, url string, body []byte, headers ...string) (status int, id string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(body))
-	must(t, err)
+	require.NoError(t, err)
 	if secret != "" {
 		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
 		key := aws.Credentials{AccessKeyID: harness.AccessKey, SecretAccessKey: secret}
-		must(t, v4.NewSigner().SignHTTP(t.Context(), key, req, "UNSIGNED-PAYLOAD", service, "hangar", time.Now()))
+		require.NoError(t, v4.NewSigner().SignHTTP(t.Context(), key, req, "UNSIGNED-PAYLOAD", service, "hangar", time.Now()))
 	}
 	for pair := range slices.Chunk(headers, 2) {
 		req.Header.Set(pair[0], pair[1])
 	}
 	resp, err := http.DefaultClient.Do(req)
-	must(t, err)
+	require.NoError(t, err)
 	resp.Body.Close()
 	return resp.StatusCode, cmp.Or(resp.Header.Get("X-Amz-Request-Id"), resp.Header.Get("X-Request-Id"))
 }
@@ -76,7 +77,7 @@ func TestTraceparentNeedsASecretKey(t *testing.T) {
 	s := harness.Start(t, c.env()...)
 	object, item := s.S3+"/"+harness.Bucket+"/k", s.K2V+"/"+harness.Bucket+"/p?sort_key=s"
 	presigned, err := s3.NewPresignClient(harness.SDK(s.S3)).PresignPutObject(t.Context(), &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: new("k")})
-	must(t, err)
+	require.NoError(t, err)
 	for name, tc := range map[string]struct {
 		service, secret, url, flags string
 		status                      int
@@ -123,12 +124,12 @@ func TestOnlySampledRequestsBecomeExemplars(t *testing.T) {
 	}
 	for _, endpoint := range []string{"http://" + ops, s.Admin} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, endpoint+"/metrics", nil)
-		must(t, err)
+		require.NoError(t, err)
 		req.Header.Set("Accept", "application/openmetrics-text; version=1.0.0")
 		resp, err := http.DefaultClient.Do(req)
-		must(t, err)
+		require.NoError(t, err)
 		text, err := io.ReadAll(resp.Body)
-		must(t, errors.Join(err, resp.Body.Close()))
+		require.NoError(t, errors.Join(err, resp.Body.Close()))
 		var histograms []string
 		for line := range strings.Lines(string(text)) {
 			if strings.Contains(line, `# {trace_id="`+trace+`"}`) {
@@ -151,7 +152,7 @@ func TestUnavailableNamesFailedNodes(t *testing.T) {
 		var killed []string
 		for _, name := range []string{service + "-2", service + "-3"} {
 			id, err := os.ReadFile(filepath.Join(cluster.Dir, name, "node-id"))
-			must(t, err)
+			require.NoError(t, err)
 			killed = append(killed, strings.Split(string(id), "\n")[1])
 			cluster.Signal(name, syscall.SIGKILL)
 		}
@@ -161,7 +162,7 @@ func TestUnavailableNamesFailedNodes(t *testing.T) {
 			t.Errorf("without the %s nodes %v: status %d, span %+v", service, killed, status, root)
 		}
 		log, err := os.ReadFile(filepath.Join(cluster.Dir, "gateway-1.log"))
-		must(t, err)
+		require.NoError(t, err)
 		if !slices.ContainsFunc(strings.Split(string(log), "\n"), func(line string) bool {
 			return strings.Contains(line, id) && strings.Contains(line, fmt.Sprintf(`failed_nodes="%v"`, killed))
 		}) {
@@ -187,15 +188,15 @@ func TestCollectorKeepsSlowAndContinuedTraces(t *testing.T) {
 	}))
 	eventually(t.Context(), t, "the collector starts", func() error { return containsText(collector.Output(), "Everything is ready") })
 	s := harness.Start(t, exportTo("http://"+listen)...)
-	must(t, put(t.Context(), harness.SDK(s.S3), "film", content(1, 64<<20))) // more than socket buffers hold
+	require.NoError(t, put(t.Context(), harness.SDK(s.S3), "film", content(1, 64<<20))) // more than socket buffers hold
 	_, header := newTraceparent("01")
 	sendSigned(t, "s3", "", http.MethodGet, s.S3, nil, "traceparent", header)
 	_, continued := sendSigned(t, "s3", harness.SecretKey, http.MethodHead, s.S3+"/"+harness.Bucket, nil, "traceparent", header)
 	film, err := harness.SDK(s.S3).GetObject(t.Context(), &s3.GetObjectInput{Bucket: new(harness.Bucket), Key: new("film")})
-	must(t, err)
+	require.NoError(t, err)
 	time.Sleep(5 * time.Second) // the stall
 	_, err = io.Copy(io.Discard, film.Body)
-	must(t, errors.Join(err, film.Body.Close()))
+	require.NoError(t, errors.Join(err, film.Body.Close()))
 	stalled, _ := middleware.GetRequestIDMetadata(film.ResultMetadata)
 	kept.awaitRequest(t, stalled)
 	kept.awaitRequest(t, continued)

@@ -11,6 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -21,9 +22,9 @@ func TestManyObjectsAtOnce(t *testing.T) {
 	s := sharedServer(t)
 	ctx, bucket := harness.Context(t), newBucket(t, s)
 	at, err := url.Parse(s.S3)
-	must(t, err)
+	require.NoError(t, err)
 	c, err := minio.New(at.Host, &minio.Options{Creds: credentials.NewStaticV4(harness.AccessKey, harness.SecretKey, "")})
-	must(t, err)
+	require.NoError(t, err)
 	const count = 300
 	for _, compress := range []bool{false, true} {
 		prefix := fmt.Sprintf("compressed %t/", compress)
@@ -32,7 +33,7 @@ func TestManyObjectsAtOnce(t *testing.T) {
 			all <- minio.SnowballObject{Key: fmt.Sprint(prefix, i), Size: 3, ModTime: time.Now(), Content: strings.NewReader("abc"), Headers: http.Header{"Content-Type": {"text/x"}}}
 		}
 		close(all)
-		must(t, c.PutObjectsSnowball(ctx, bucket, minio.SnowballOptions{InMemory: true, Compress: compress}, all))
+		require.NoError(t, c.PutObjectsSnowball(ctx, bucket, minio.SnowballOptions{InMemory: true, Compress: compress}, all))
 		found := 0
 		for o := range c.ListObjects(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
 			if found++; o.Err != nil || o.Size != 3 {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -33,7 +34,7 @@ func TestVaultTokenIsRenewed(t *testing.T) {
 	harness.Command(t, settings, harness.Bin(t, "hangar"), "seal", "key", "new", key, "--vault", "hangar")
 	s := harness.Start(t, append(settings, "HANGAR_SEAL_KEY_FILE="+key)...)
 	c := harness.SDK(s.S3)
-	must(t, put(ctx, c, "k", []byte("content")))
+	require.NoError(t, put(ctx, c, "k", []byte("content")))
 
 	valid.Store("second")
 	restartLockedOut(s, s.Env)

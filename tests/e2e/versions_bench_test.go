@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -25,9 +26,9 @@ func BenchmarkVersions(b *testing.B) {
 	s := harness.Start(b, "HANGAR_META_SYNC=false")
 	ctx, c, versioned := b.Context(), harness.SDK(s.S3), aws.String("versioned")
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: versioned})
-	must(b, err)
+	require.NoError(b, err)
 	_, err = c.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: versioned, VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}})
-	must(b, err)
+	require.NoError(b, err)
 	var all []*overwritten
 	for _, bucket := range []*string{aws.String(harness.Bucket), versioned} {
 		for _, writes := range []int{1, 1000, 100_000} {
@@ -47,7 +48,7 @@ func BenchmarkVersions(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/%s/%s", op.name, *o.bucket, *o.key), func(b *testing.B) {
 				began := processorTime(b, s.PID())
 				for b.Loop() {
-					must(b, op.run(o, ctx))
+					require.NoError(b, op.run(o, ctx))
 				}
 				b.ReportMetric(float64((processorTime(b, s.PID())-began).Microseconds())/float64(b.N), "cpu-µs/op")
 			})

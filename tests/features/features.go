@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -24,10 +25,10 @@ func testEncryption(f *fixture) {
 	if out.ServerSideEncryption != types.ServerSideEncryptionAes256 {
 		f.t.Errorf("the object's encryption is %q, want AES256", out.ServerSideEncryption)
 	}
-	must(f.t, CheckObject(f.ctx, f.s3, f.bucket, "secret", content))
+	require.NoError(f.t, CheckObject(f.ctx, f.s3, f.bucket, "secret", content))
 	dir, searched := f.t.TempDir(), 0
 	f.hangar("backup", dir, "--new")
-	must(f.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+	require.NoError(f.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -45,9 +46,9 @@ func testEncryption(f *fixture) {
 
 func testReplication(f *fixture) {
 	host, _, err := net.SplitHostPort(f.receiver.Addr)
-	must(f.t, err)
+	require.NoError(f.t, err)
 	_, port, err := net.SplitHostPort(harness.FreeAddr(f.t))
-	must(f.t, err)
+	require.NoError(f.t, err)
 	addr := net.JoinHostPort(host, port)
 	harness.Start(f.t, "HANGAR_S3_ADDR="+addr)
 	target := harness.SDK("http://" + addr)
@@ -57,7 +58,7 @@ func testReplication(f *fixture) {
 	f.hangar("replicate", "add", f.bucket, "http://"+addr+"/"+harness.Bucket, "--name", "target")
 	objects["new"], _ = f.put("new")
 	for key, content := range objects {
-		must(f.t, drills.Poll(deliveryTimeout, func() error { return CheckObject(f.ctx, target, harness.Bucket, key, content) }))
+		require.NoError(f.t, drills.Poll(deliveryTimeout, func() error { return CheckObject(f.ctx, target, harness.Bucket, key, content) }))
 	}
 	f.hangar("replicate", "remove", f.bucket, "target", "--yes")
 }
@@ -69,7 +70,7 @@ func testEvents(f *fixture) {
 			QueueArn: new("arn:hangar:sqs::features:webhook"), Events: []types.Event{"s3:ObjectCreated:*", "s3:ObjectRemoved:*"},
 		}}},
 	})
-	must(f.t, err)
+	require.NoError(f.t, err)
 	f.put("order")
 	f.delete("order")
 	f.awaitPrefixes(f.receiver.receivedEvents, "ObjectCreated:Put "+f.bucket+"/order", "ObjectRemoved:Delete "+f.bucket+"/order")
@@ -83,7 +84,7 @@ func testIPPolicy(f *fixture) {
 		fmt.Sprintf(statement, f.bucket, "this-client", "IpAddress", f.ClientIP),
 		fmt.Sprintf(statement, f.bucket, "other-clients", "NotIpAddress", f.ClientIP))
 	_, err := f.s3.PutBucketPolicy(f.ctx, &s3.PutBucketPolicyInput{Bucket: &f.bucket, Policy: &policy})
-	must(f.t, err)
+	require.NoError(f.t, err)
 	for key, want := range map[string]int{"this-client": http.StatusOK, "other-clients": http.StatusForbidden} {
 		f.put(key)
 		for _, header := range []http.Header{{}, {"X-Forwarded-For": {"192.0.2.7"}}} {
@@ -119,8 +120,8 @@ func testBackup(f *fixture) {
 	f.delete("deleted")
 	f.put("overwritten")
 	f.hangar("restore", dir, "--bucket", f.bucket, "--overwrite")
-	must(f.t, CheckObject(f.ctx, f.s3, f.bucket, "deleted", deleted))
-	must(f.t, CheckObject(f.ctx, f.s3, f.bucket, "overwritten", overwritten))
+	require.NoError(f.t, CheckObject(f.ctx, f.s3, f.bucket, "deleted", deleted))
+	require.NoError(f.t, CheckObject(f.ctx, f.s3, f.bucket, "overwritten", overwritten))
 }
 
 // testTrace finds an upload's trace by its request id, with spans of all three services.

@@ -12,6 +12,8 @@ import (
 
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // EventTargets returns the value of HANGAR_EVENT_TARGETS for a Receiver at addr.
@@ -42,7 +44,7 @@ type Receiver struct {
 func Listen(t *testing.T, addr string) *Receiver {
 	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", addr)
-	must(t, err)
+	require.NoError(t, err)
 	r := &Receiver{Addr: l.Addr().String(), spans: map[string][]string{}, traceIDs: map[string]string{}}
 	mux := http.NewServeMux()
 	mux.Handle("POST /events", r.handler(r.addEvents))

@@ -26,6 +26,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -48,12 +49,12 @@ func (d Deployment) Client(t *testing.T) *s3.Client {
 	t.Helper()
 	var access struct{ S3Endpoint, Region, AccessKey, SecretKey, CA string }
 	text, err := os.ReadFile(filepath.Join(d.Data, "credentials.json"))
-	must(t, err)
-	must(t, json.Unmarshal(text, &access))
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &access))
 	roots := x509.NewCertPool()
 	if access.CA != "" {
 		ca, err := os.ReadFile(filepath.Join(d.Data, access.CA))
-		must(t, err)
+		require.NoError(t, err)
 		roots.AppendCertsFromPEM(ca)
 	}
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
@@ -78,7 +79,7 @@ func Run(t *testing.T, r *Receiver, d Deployment) {
 			f := &fixture{Deployment: d, t: t, ctx: harness.Context(t), receiver: r, s3: d.Client(t)}
 			f.bucket = feature.name + "-" + strings.ToLower(rand.Text()[:8])
 			_, err := f.s3.CreateBucket(f.ctx, &s3.CreateBucketInput{Bucket: &f.bucket})
-			must(t, err)
+			require.NoError(t, err)
 			feature.test(f)
 		})
 	}
@@ -100,14 +101,14 @@ func (f *fixture) put(key string) ([]byte, *s3.PutObjectOutput) {
 	content := make([]byte, 1200<<10)
 	rand.Read(content)
 	out, err := f.s3.PutObject(f.ctx, &s3.PutObjectInput{Bucket: &f.bucket, Key: &key, Body: bytes.NewReader(content)})
-	must(f.t, err)
+	require.NoError(f.t, err)
 	return content, out
 }
 
 func (f *fixture) delete(key string) {
 	f.t.Helper()
 	_, err := f.s3.DeleteObject(f.ctx, &s3.DeleteObjectInput{Bucket: &f.bucket, Key: &key})
-	must(f.t, err)
+	require.NoError(f.t, err)
 }
 
 // hangar runs a command against the deployment. Its environment has the replication target's key.
@@ -121,20 +122,20 @@ func (f *fixture) hangar(args ...string) {
 func (f *fixture) getAnonymously(url string, edit func(*http.Request)) (status int, body []byte) {
 	f.t.Helper()
 	req, err := http.NewRequestWithContext(f.ctx, http.MethodGet, url, nil)
-	must(f.t, err)
+	require.NoError(f.t, err)
 	edit(req)
 	resp, err := f.s3.Options().HTTPClient.Do(req)
-	must(f.t, err)
+	require.NoError(f.t, err)
 	defer resp.Body.Close()
 	body, err = io.ReadAll(resp.Body)
-	must(f.t, err)
+	require.NoError(f.t, err)
 	return resp.StatusCode, body
 }
 
 // awaitPrefixes waits until each prefix matches one of the received strings.
 func (f *fixture) awaitPrefixes(received func() []string, prefixes ...string) {
 	f.t.Helper()
-	must(f.t, drills.Poll(deliveryTimeout, func() error {
+	require.NoError(f.t, drills.Poll(deliveryTimeout, func() error {
 		got := received()
 		for _, prefix := range prefixes {
 			if !slices.ContainsFunc(got, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
@@ -157,11 +158,4 @@ func CheckObject(ctx context.Context, c *s3.Client, bucket, key string, want []b
 		return fmt.Errorf("%s/%s differs from the uploaded content", bucket, key)
 	}
 	return err
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/features"
 )
@@ -47,7 +48,7 @@ func TestInPodLoad(t *testing.T) {
 	if os.IsNotExist(err) {
 		_, err = c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket})
 	}
-	must(t, err)
+	require.NoError(t, err)
 	keys := strings.Fields(string(earlier))
 	content := func(i int) []byte { return bytes.Repeat([]byte(keys[i]), []int{5000, 10}[i%2]) } // in a block, or inline
 	stop := make(chan error, 1)
@@ -68,10 +69,10 @@ func TestInPodLoad(t *testing.T) {
 			fmt.Println(loadStarted)
 		}
 	}
-	must(t, <-stop)
-	must(t, os.WriteFile("acknowledged", []byte(strings.Join(keys, "\n")), 0o600))
+	require.NoError(t, <-stop)
+	require.NoError(t, os.WriteFile("acknowledged", []byte(strings.Join(keys, "\n")), 0o600))
 	for i, key := range keys {
-		must(t, features.CheckObject(ctx, c, bucket, key, content(i)))
+		require.NoError(t, features.CheckObject(ctx, c, bucket, key, content(i)))
 	}
 	t.Logf("%d objects so far", len(keys))
 }
@@ -80,10 +81,10 @@ func TestInPodLoad(t *testing.T) {
 func TestInPodCertificate(t *testing.T) {
 	config := inPod(t).Client(t).Options().HTTPClient.(*http.Client).Transport.(*http.Transport).TLSClientConfig
 	want, err := io.ReadAll(os.Stdin)
-	must(t, err)
-	must(t, drills.Poll(timeout, func() error {
+	require.NoError(t, err)
+	require.NoError(t, drills.Poll(timeout, func() error {
 		conn, err := tls.Dial("tcp", "hangar:3900", config)
-		must(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 		if got := conn.ConnectionState().PeerCertificates[0]; !bytes.Equal(got.Raw, want) {
 			return fmt.Errorf("the gateway still has the certificate that expires on %v", got.NotAfter)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/feature"
 )
 
@@ -86,7 +87,7 @@ func testRenewal(r release) {
 	load := func(secret, file string) tls.Certificate {
 		data := r.secret(secret)
 		pair, err := tls.X509KeyPair(data[file+".crt"], data[file+".key"])
-		must(r.t, err)
+		require.NoError(r.t, err)
 		return pair
 	}
 	ca, secrets := load("hangar-credentials", "ca"), []string{"hangar-nats", "hangar-admin", "hangar-gateway"}
@@ -94,9 +95,9 @@ func testRenewal(r release) {
 		leaf := load(secret, "tls").Leaf
 		leaf.NotAfter = time.Now().AddDate(0, 0, 100)
 		der, err := x509.CreateCertificate(rand.Reader, leaf, ca.Leaf, leaf.PublicKey, ca.PrivateKey)
-		must(r.t, err)
+		require.NoError(r.t, err)
 		patch, err := json.Marshal(map[string]map[string][]byte{"data": {"tls.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}})
-		must(r.t, err)
+		require.NoError(r.t, err)
 		r.kubectl("patch", "secret", secret, "-p", string(patch))
 	}
 	r.kubectl("create", "job", "renew-now", "--from=cronjob/hangar-renew")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/features"
 	"hangar.example/hangar.git/tests/harness"
@@ -66,9 +67,9 @@ func installAsDependency(t *testing.T, values ...string) release {
 	t.Helper()
 	r := newRelease(t, t.TempDir())
 	r.prefix = "hangar."
-	must(t, os.CopyFS(r.chart, os.DirFS("testdata/parent")))
-	must(t, os.Mkdir(filepath.Join(r.chart, "charts"), 0o700))
-	must(t, os.WriteFile(filepath.Join(r.chart, "charts", "hangar.tgz"), readFile(t, built(t, "chart.tgz")), 0o600))
+	require.NoError(t, os.CopyFS(r.chart, os.DirFS("testdata/parent")))
+	require.NoError(t, os.Mkdir(filepath.Join(r.chart, "charts"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(r.chart, "charts", "hangar.tgz"), readFile(t, built(t, "chart.tgz")), 0o600))
 
 	receiver := net.JoinHostPort(r.get("pod/client", ".status.podIP"), receiverPort)
 	key := r.shell(nil, "/hangar seal key new root.key >&2 && cat root.key")
@@ -119,11 +120,11 @@ func (r release) stepUnderLoad(name string, test func(release)) {
 	r.step(name, func(r release) {
 		cmd := exec.Command("kubectl", "-n", r.namespace, "exec", "-i", "client", "--", "./client.test", "-test.v", "-test.run=TestInPodLoad")
 		stdin, err := cmd.StdinPipe()
-		must(r.t, err)
+		require.NoError(r.t, err)
 		load := harness.RunWith(r.t, "the load", cmd, (*exec.Cmd).Start)
 		r.await("the load starts", func() bool { return strings.Contains(load.Output(), loadStarted) })
 		test(r)
-		must(r.t, stdin.Close())
+		require.NoError(r.t, stdin.Close())
 		if exit, err := load.Wait(timeout); exit != 0 || err != nil {
 			r.t.Fatalf("the load ended with code %d, %v", exit, err)
 		}
@@ -146,7 +147,7 @@ func (r release) try(stdin []byte, command string, args ...string) (string, erro
 func (r release) run(stdin []byte, command string, args ...string) string {
 	r.t.Helper()
 	out, err := r.try(stdin, command, args...)
-	must(r.t, err)
+	require.NoError(r.t, err)
 	return out
 }
 
@@ -177,7 +178,7 @@ func (r release) await(condition string, holds func() bool) {
 
 func (r release) secret(name string) (data map[string][]byte) {
 	r.t.Helper()
-	must(r.t, json.Unmarshal([]byte(r.get("secret/"+name, ".data")), &data))
+	require.NoError(r.t, json.Unmarshal([]byte(r.get("secret/"+name, ".data")), &data))
 	return data
 }
 
@@ -194,7 +195,7 @@ func (r release) hangar(args string) string {
 
 func (r release) status() (s adminv2.ClusterStatus) {
 	r.t.Helper()
-	must(r.t, json.Unmarshal([]byte(r.hangar("status --json")), &s))
+	require.NoError(r.t, json.Unmarshal([]byte(r.hangar("status --json")), &s))
 	return s
 }
 
@@ -227,13 +228,6 @@ func (r release) evict(pod string) bool {
 func readFile(t *testing.T, name string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(name)
-	must(t, err)
+	require.NoError(t, err)
 	return content
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

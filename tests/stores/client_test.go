@@ -16,6 +16,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
@@ -24,7 +25,7 @@ import (
 func (s *store) testProbe(t *testing.T) {
 	bucket := s.bucket(t, "probe")
 	b := s.open(t, s.url, bucket)
-	must(t, b.Probe(t.Context()))
+	require.NoError(t, b.Probe(t.Context()))
 	var lacks []string
 	for feature, has := range b.Traits() {
 		if !has && !strings.Contains(feature, "-header") {
@@ -44,14 +45,14 @@ func (s *store) inventory(t *testing.T, bucket string) (keys []string) {
 	t.Helper()
 	if !s.versions {
 		out, err := s.direct.ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: &bucket})
-		must(t, err)
+		require.NoError(t, err)
 		for _, o := range out.Contents {
 			keys = append(keys, *o.Key)
 		}
 		return keys
 	}
 	out, err := s.direct.ListObjectVersions(t.Context(), &s3.ListObjectVersionsInput{Bucket: &bucket})
-	must(t, err)
+	require.NoError(t, err)
 	for _, v := range out.Versions {
 		keys = append(keys, *v.Key)
 	}
@@ -65,7 +66,7 @@ func (s *store) inventory(t *testing.T, bucket string) (keys []string) {
 // of uploads still to corrupt.
 func (s *store) corrupting(t *testing.T) (at string, uploads *atomic.Int32) {
 	to, err := url.Parse(s.url)
-	must(t, err)
+	require.NoError(t, err)
 	uploads = &atomic.Int32{}
 	proxy := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(to); r.Out.Host = r.In.Host }}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -112,7 +113,7 @@ func (s *store) testCorruption(t *testing.T) {
 			t.Errorf("%s: corrupt content is stored", key)
 		}
 		_, err := b.Copy(t.Context(), &remote.Object{Key: key}, src)
-		must(t, err)
+		require.NoError(t, err)
 		if stored, _ := get(t, s.direct, bucket, key); !bytes.Equal(stored, data) {
 			t.Errorf("%s: the second attempt has stored other content", key)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -47,18 +48,18 @@ func putParts(t *testing.T, c *s3.Client, bucket, key string, algorithm types.Ch
 		Bucket: &bucket, Key: &key, ContentType: new("video/mp4"), Tagging: new("a=b"), ChecksumAlgorithm: algorithm,
 		ChecksumType: map[bool]types.ChecksumType{false: types.ChecksumTypeFullObject}[algorithm == types.ChecksumAlgorithmSha256],
 	})
-	must(t, err)
+	require.NoError(t, err)
 	done := &types.CompletedMultipartUpload{}
 	for i, size := range sizes {
 		n := int32(i + 1)
 		part, err := c.UploadPart(t.Context(), &s3.UploadPartInput{
 			Bucket: &bucket, Key: &key, UploadId: up.UploadId, PartNumber: &n, Body: bytes.NewReader(content(size)), ChecksumAlgorithm: algorithm,
 		})
-		must(t, err)
+		require.NoError(t, err)
 		done.Parts = append(done.Parts, types.CompletedPart{PartNumber: new(n), ETag: part.ETag, ChecksumSHA256: part.ChecksumSHA256})
 	}
 	_, err = c.CompleteMultipartUpload(t.Context(), &s3.CompleteMultipartUploadInput{Bucket: &bucket, Key: &key, UploadId: up.UploadId, MultipartUpload: done})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // fill writes an object for each feature that some store lacks.
@@ -108,7 +109,7 @@ func (s *store) sameObjects(t *testing.T, c *s3.Client, from, to string) {
 func head(t *testing.T, c *s3.Client, bucket, key string) *s3.HeadObjectOutput {
 	t.Helper()
 	out, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: &key, ChecksumMode: types.ChecksumModeEnabled})
-	must(t, err)
+	require.NoError(t, err)
 	return out
 }
 
@@ -189,7 +190,7 @@ func (s *store) testReplication(t *testing.T, source *harness.Server) {
 	}
 
 	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &from, Key: new("/x")})
-	must(t, err)
+	require.NoError(t, err)
 	put(t, c, from, "tagged", []byte("changed"), func(in *s3.PutObjectInput) { in.Tagging = new("a=b&c=d") })
 	awaitReplication(t, source, from)
 	if out, err = s.try(t, source, s.url, "replicate", "compare", from); !strings.Contains(out, fmt.Sprintf(" %d repaired", s.resent)) {
@@ -256,7 +257,7 @@ func (s *store) testBackup(t *testing.T) {
 			ObjectLockEnabled: types.ObjectLockEnabledEnabled,
 			Rule:              &types.ObjectLockRule{DefaultRetention: &types.DefaultRetention{Mode: types.ObjectLockRetentionModeCompliance, Days: new(int32(1))}},
 		}})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	at, corrupt := s.corrupting(t)
 	corrupt.Store(1)
@@ -274,7 +275,7 @@ func (s *store) testBackup(t *testing.T) {
 		})
 	}
 	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &kept, Key: new("file")})
-	must(t, err)
+	require.NoError(t, err)
 	s.run(t, small, "restore", place, "--bucket", kept)
 	if restored, _ := get(t, c, kept, "file"); !bytes.Equal(restored, original) {
 		t.Errorf("the restored object has %d other bytes", len(restored))

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/remote"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -91,19 +92,12 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // await polls another process until the given check succeeds.
 func await(t *testing.T, check func() error) {
 	t.Helper()
 	for end := time.Now().Add(3 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		if err := check(); err == nil || time.Now().After(end) {
-			must(t, err)
+			require.NoError(t, err)
 			return
 		}
 	}
@@ -122,10 +116,10 @@ func makeBucket(t *testing.T, c *s3.Client, name string, versions, locks bool) s
 		in.ObjectLockEnabledForBucket = &locks
 	}
 	_, err := c.CreateBucket(t.Context(), in)
-	if must(t, err); versions && !locks {
+	if require.NoError(t, err); versions && !locks {
 		on := &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled}
 		_, err = c.PutBucketVersioning(t.Context(), &s3.PutBucketVersioningInput{Bucket: &name, VersioningConfiguration: on})
-		must(t, err)
+		require.NoError(t, err)
 	}
 	return name
 }
@@ -139,10 +133,10 @@ func (s *store) bucket(t *testing.T, purpose string) string {
 func (s *store) open(t *testing.T, url, bucket string) *remote.Bucket {
 	t.Helper()
 	b, err := remote.Open(remote.Address{Endpoint: url, Name: bucket, KeyID: s.key.AccessKeyID, Secret: s.key.SecretAccessKey})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(b.Close)
 	_, err = b.Examine(t.Context(), "", false)
-	must(t, err)
+	require.NoError(t, err)
 	return b
 }
 
@@ -153,7 +147,7 @@ func put(t *testing.T, c *s3.Client, bucket, key string, data []byte, more ...fu
 		change(in)
 	}
 	_, err := c.PutObject(t.Context(), in)
-	must(t, err)
+	require.NoError(t, err)
 	return data
 }
 
@@ -164,10 +158,10 @@ func get(t *testing.T, c *s3.Client, bucket, key string) ([]byte, *s3.GetObjectO
 	if err != nil && strings.Contains(err.Error(), "NoSuchKey") {
 		return nil, nil
 	}
-	must(t, err)
+	require.NoError(t, err)
 	defer out.Body.Close()
 	data, err := io.ReadAll(out.Body)
-	must(t, err)
+	require.NoError(t, err)
 	return data, out
 }
 
@@ -208,7 +202,7 @@ func startMinIO(t *testing.T) *store {
 func startGarage(t *testing.T) *store {
 	program, dir, addr, rpc := peer(t, "garage"), t.TempDir(), harness.FreeAddr(t), harness.FreeAddr(t)
 	config := filepath.Join(dir, "garage.toml")
-	must(t, os.WriteFile(config, fmt.Appendf(nil, `metadata_dir = "%[1]s/meta"
+	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `metadata_dir = "%[1]s/meta"
 data_dir = "%[1]s/data"
 db_engine = "sqlite"
 replication_factor = 1

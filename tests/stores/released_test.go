@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/remote"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -23,7 +24,7 @@ func TestReleasedRemoteAPIStillWorks(t *testing.T) {
 		t.Errorf("the region is %q: %v", region, err)
 	}
 	b, err := remote.Open(at)
-	must(t, err)
+	require.NoError(t, err)
 	defer b.Close()
 	if can, err := b.Greet(ctx, ""); err != nil || can.Versions || can.ReplicatesTo([]string{harness.Bucket}) {
 		t.Errorf("a plain bucket has %+v: %v", can, err)
@@ -35,18 +36,18 @@ func TestReleasedRemoteAPIStillWorks(t *testing.T) {
 	if err := b.Put(ctx, &remote.Object{Key: "a"}, content("taxt")); !remote.WrongDigest(err) {
 		t.Errorf("changed content: %v", err)
 	}
-	must(t, b.Put(ctx, &remote.Object{Key: "a"}, content("text")))
+	require.NoError(t, b.Put(ctx, &remote.Object{Key: "a"}, content("text")))
 
 	o := &remote.Object{Key: "b"}
 	upload, err := b.Begin(ctx, o)
-	must(t, err)
+	require.NoError(t, err)
 	etag, err := b.PutPart(ctx, o.Key, upload, 1, content("text"))
 	parts, listErr := b.Parts(ctx, o.Key, upload)
-	must(t, errors.Join(err, listErr))
+	require.NoError(t, errors.Join(err, listErr))
 	if !maps.Equal(parts, map[int]string{1: fmt.Sprintf("%x", sum)}) {
 		t.Errorf("the parts are %v", parts)
 	}
-	must(t, b.Complete(ctx, o, upload, []string{etag}))
+	require.NoError(t, b.Complete(ctx, o, upload, []string{etag}))
 	if parts, err := b.Parts(ctx, o.Key, upload); parts != nil || err != nil {
 		t.Errorf("a completed upload has the parts %v: %v", parts, err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -64,18 +65,18 @@ func TestImportFromUnusualSource(t *testing.T) {
 			} else {
 				_, err = old.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 			}
-			must(t, err)
+			require.NoError(t, err)
 		}
 		out, err := harness.TryCommand(t, env, harness.Bin(t, "hangar"), "import", source, bucket, "--data", to.Dir, "--json")
 		var got []struct{ Copied, Failed int }
-		if must(t, json.Unmarshal([]byte(out), &got)); err == nil || got[0].Failed != 2 || got[0].Copied != round.copied {
+		if require.NoError(t, json.Unmarshal([]byte(out), &got)); err == nil || got[0].Failed != 2 || got[0].Copied != round.copied {
 			t.Fatalf("after %s: %v\n%s", round.writes, err, out)
 		}
 		harness.Command(t, nil, harness.Bin(t, "hangar"), "bucket", "allow", bucket, harness.AccessKey, "--read", "--data", to.Dir)
 		var current [2]string
 		for i, c := range []*s3.Client{old, harness.SDK(to.S3)} {
 			list, err := c.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &bucket})
-			must(t, err)
+			require.NoError(t, err)
 			for _, o := range list.Contents {
 				current[i] += *o.Key + *o.ETag
 			}

@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"hangar.example/hangar.git/internal/faultsweep"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/backup"
 )
@@ -165,7 +166,7 @@ func newSweep(t *testing.T) *sweep {
 	p := s.firstBackup(t)
 	s.s3(t, "DELETE", "photos/deleted", "")
 	for range 3 {
-		must(t, take(t.Context(), s.Store, p, backup.Options{}))
+		require.NoError(t, take(t.Context(), s.Store, p, backup.Options{}))
 	}
 	w := &sweep{source: s, template: p.String(), saved: maps.Clone(m), current: m}
 	putParts("photos/new")
@@ -176,7 +177,7 @@ const enabled = "<VersioningConfiguration><Status>Enabled</Status></VersioningCo
 
 func (w *sweep) copyTo(t *testing.T, p backup.Repository) {
 	template := os.DirFS(w.template)
-	must(t, fs.WalkDir(template, ".", func(name string, e fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(template, ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
@@ -242,7 +243,7 @@ func (w *sweep) backUp(ctx context.Context, t *testing.T, f *faulty) {
 func (w *sweep) prune(ctx context.Context, t *testing.T, f *faulty) {
 	r, err := backup.Prune(ctx, f, nightly.Keep, nil, nil)
 	if err = cmp.Or(err, r.Err()); !f.destroyed() {
-		must(t, verify(t.Context(), f.Repository))
+		require.NoError(t, verify(t.Context(), f.Repository))
 	}
 	if err == nil && slices.Contains(files(t, f.Repository, "backups"), "backups/00000001.zst") {
 		t.Error("pruning has succeeded, but the expired backup is left")
@@ -264,7 +265,7 @@ func (w *sweep) verify(ctx context.Context, t *testing.T, f *faulty) {
 // remaining backups must be whole then.
 func (w *sweep) runNext(t *testing.T, f *faulty, first error) {
 	if slices.Contains([]faultsweep.Fault{faultsweep.None, faultsweep.Unavailable, faultsweep.SecondRun}, f.in.Fault) {
-		must(t, first)
+		require.NoError(t, first)
 	}
 	ctx, p, o := t.Context(), f.Repository, nightly
 	if f.in.Fault == faultsweep.FlippedByte { // only reading finds it
@@ -277,16 +278,16 @@ func (w *sweep) runNext(t *testing.T, f *faulty, first error) {
 		}
 		if _, advice, ok := strings.Cut(err.Error(), "--forget "); ok {
 			_, err := backup.Prune(ctx, p, 0, []int{int(advice[0] - '0')}, nil)
-			must(t, err)
+			require.NoError(t, err)
 		}
 		err = take(ctx, w.source.Store, p, o)
 	}
-	must(t, cmp.Or(err, verify(ctx, p)))
+	require.NoError(t, cmp.Or(err, verify(ctx, p)))
 }
 
 func (w *sweep) expectRestorable(t *testing.T, p backup.Repository) {
 	s := start(t)
-	must(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}))
+	require.NoError(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}))
 	s.expect(t, w.current)
 	if _, ok := s.request(t, keyID, "GET", "photos/deleted", ""); ok {
 		t.Error("a deleted object has returned")

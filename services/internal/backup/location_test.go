@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
@@ -17,13 +18,13 @@ func TestAnotherStoreCannotDisplaceBackups(t *testing.T) {
 	ctx, m := t.Context(), model{"photos/a": large("a"), "notes/b": "b"}
 	p := startWith(t, m).firstBackup(t)
 	other := startWith(t, model{"logs/first": "written before the restore"})
-	must(t, restore(ctx, other.Store, p, backup.RestoreOptions{Bucket: "notes"}))
+	require.NoError(t, restore(ctx, other.Store, p, backup.RestoreOptions{Bucket: "notes"}))
 	wantFailure(t, take(ctx, other.Store, p, backup.Options{Init: true}), "backups of another store")
 	for range 5 {
-		must(t, take(ctx, other.Store, p, backup.Options{New: true, Keep: nightly.Keep}))
+		require.NoError(t, take(ctx, other.Store, p, backup.Options{New: true, Keep: nightly.Keep}))
 	}
 	wantFailure(t, restore(ctx, other.Store, p, backup.RestoreOptions{}), "--backup NUMBER")
-	must(t, restore(ctx, other.Store, p, backup.RestoreOptions{Number: 1}))
+	require.NoError(t, restore(ctx, other.Store, p, backup.RestoreOptions{Number: 1}))
 	other.expect(t, m)
 }
 
@@ -31,7 +32,7 @@ func TestUnfinishedRestoreMarksBackupsUntilAbandoned(t *testing.T) {
 	t.Parallel()
 	ctx, s := t.Context(), startWith(t, model{"photos/a": large("a"), "photos/b": "b"})
 	p := s.firstBackup(t)
-	must(t, flip(ctx, p, files(t, p, "blocks")[0]))
+	require.NoError(t, flip(ctx, p, files(t, p, "blocks")[0]))
 	s = start(t)
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "photos/a")
 	wantFailure(t, take(ctx, s.Store, p, nightly), "--backup 1")
@@ -41,7 +42,7 @@ func TestUnfinishedRestoreMarksBackupsUntilAbandoned(t *testing.T) {
 	}
 	wantFailure(t, restore(ctx, start(t).Store, p, backup.RestoreOptions{}), "for the remaining data")
 	_, err := backup.Abandon(ctx, s.Store)
-	must(t, cmp.Or(err, take(ctx, s.Store, p, nightly)))
+	require.NoError(t, cmp.Or(err, take(ctx, s.Store, p, nightly)))
 }
 
 func TestStoreIsNotBackedUpIntoItself(t *testing.T) {
@@ -61,7 +62,7 @@ func TestRequestsDoNotGrowWithStoredBlocks(t *testing.T) {
 		for range 5 { // until each run prunes one backup
 			s.s3(t, "PUT", "photos/small", "x")
 			offsite.requests.Store(0)
-			must(t, take(t.Context(), s.Store, p, backup.Options{New: true, Keep: nightly.Keep}))
+			require.NoError(t, take(t.Context(), s.Store, p, backup.Options{New: true, Keep: nightly.Keep}))
 		}
 		return offsite.requests.Load()
 	}
@@ -95,12 +96,12 @@ func TestFullTargetIsPrunedFirst(t *testing.T) {
 	p := smallDisk{s.firstBackup(t), t}
 	s.s3(t, "PUT", "photos/a", large("second"))
 	for range 3 {
-		must(t, take(ctx, s.Store, p, backup.Options{}))
+		require.NoError(t, take(ctx, s.Store, p, backup.Options{}))
 	}
 	s.s3(t, "PUT", "photos/a", large("third"))
 	wantFailure(t, take(ctx, s.Store, p, backup.Options{Keep: time.Hour}), "a shorter --keep")
-	must(t, take(ctx, s.Store, p, nightly))
-	must(t, verify(ctx, p))
+	require.NoError(t, take(ctx, s.Store, p, nightly))
+	require.NoError(t, verify(ctx, p))
 }
 
 func TestDamagedIndexCostsOnlyItsBackup(t *testing.T) {
@@ -108,20 +109,20 @@ func TestDamagedIndexCostsOnlyItsBackup(t *testing.T) {
 	ctx, m := t.Context(), model{"photos/a": "a"}
 	s := startWith(t, m)
 	p := s.firstBackup(t)
-	must(t, take(ctx, s.Store, p, nightly))
-	must(t, flip(ctx, p, "backups/00000002.zst"))
-	must(t, restore(ctx, s.Store, p, backup.RestoreOptions{Number: 2})) // from the spare copy
-	must(t, flip(ctx, p, "checkpoint.zst"))
+	require.NoError(t, take(ctx, s.Store, p, nightly))
+	require.NoError(t, flip(ctx, p, "backups/00000002.zst"))
+	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{Number: 2})) // from the spare copy
+	require.NoError(t, flip(ctx, p, "checkpoint.zst"))
 	if all, r, err := backup.All(ctx, p); err != nil || r.Err() == nil || len(all) != 2 || all[0].Objects != 1 || all[1].Damage == "" {
 		t.Fatalf("listed %v, %v, %v", all, r, err)
 	}
 	s.s3(t, "DELETE", "photos/a", "")
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "an older one was used")
 	s.expect(t, m)
-	must(t, restore(ctx, s.Store, p, backup.RestoreOptions{Number: 1}))
-	must(t, take(ctx, s.Store, p, nightly))
+	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{Number: 1}))
+	require.NoError(t, take(ctx, s.Store, p, nightly))
 	wantFailure(t, take(ctx, s.Store, p, backup.Options{Verify: backup.Everything}), "has been deleted")
-	must(t, verify(ctx, p))
+	require.NoError(t, verify(ctx, p))
 }
 
 func TestSharesCoverAllFilesAndDamageIsRemembered(t *testing.T) {
@@ -129,14 +130,14 @@ func TestSharesCoverAllFilesAndDamageIsRemembered(t *testing.T) {
 	ctx, s := t.Context(), startWith(t, model{"photos/a": large("a"), "photos/b": large("b"), "photos/c": large("c")})
 	p := s.firstBackup(t)
 	for _, name := range files(t, p, "blocks") {
-		must(t, flip(ctx, p, name))
+		require.NoError(t, flip(ctx, p, name))
 	}
 	for i := range 4 {
 		_, err := backup.Verify(ctx, p, backup.Share{Index: i, Of: 4}, nil)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	if taken, err := backup.Take(ctx, s.Store, p, nightly); err != nil || taken.Damaged != 3 {
 		t.Errorf("%+v, %v", taken, err)
 	}
-	must(t, verify(ctx, p))
+	require.NoError(t, verify(ctx, p))
 }

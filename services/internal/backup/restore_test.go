@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -36,7 +37,7 @@ func TestRestoreFailsUnlessTheDataIsUsable(t *testing.T) {
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "without a name")
 	s.expect(t, model{"notes/b": "b"})
 	s.s3(t, "DELETE", "photos", "")
-	must(t, restore(ctx, s.Store, p, backup.RestoreOptions{}))
+	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{}))
 	s.expect(t, m)
 }
 
@@ -60,16 +61,16 @@ func TestIncompleteBackupsAreReportedAndKeepTheCompleteOne(t *testing.T) {
 		wantFailure(t, take(ctx, s.Store, p, nightly), "the store has lost")
 	}
 	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "incomplete")
-	must(t, restore(ctx, s.Store, p, backup.RestoreOptions{Bucket: "notes"}))
-	must(t, restore(ctx, s.Store, p, backup.RestoreOptions{Number: 1, Bucket: "photos", Overwrite: true}))
+	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{Bucket: "notes"}))
+	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{Number: 1, Bucket: "photos", Overwrite: true}))
 	s.expect(t, model{"photos/a": "first"})
 }
 
 func TestRestoreReplacesEmptyConfiguredBuckets(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(secret), 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "hangar.yaml"), fmt.Appendf(nil, `
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(secret), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "hangar.yaml"), fmt.Appendf(nil, `
 keys:
   phone:
     secret: {file: %q}
@@ -109,7 +110,7 @@ func roundTripBuckets(t testing.TB, count, padding int) {
 			fmt.Sprint("alias.bucket-", i): catalog.Alias{Bucket: id},
 		} {
 			value, err := json.Marshal(map[string]any{"format": 1, "data": data})
-			must(t, err)
+			require.NoError(t, err)
 			batch, want[name] = append(batch, control.Record{Key: name, Value: value}), true
 		}
 		if len(batch) > 100 || i == count-1 {
@@ -123,7 +124,7 @@ func roundTripBuckets(t testing.TB, count, padding int) {
 	p := old.firstBackup(t)
 	t.Log("backup:", time.Since(began))
 	began = time.Now()
-	must(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}))
+	require.NoError(t, restore(t.Context(), s.Store, p, backup.RestoreOptions{}))
 	t.Log("restore:", time.Since(began))
 	var got adminapi.ControlRecords
 	s.admin(t, "POST", "ExportControlRecords", nil, &got)
@@ -144,7 +145,7 @@ func TestBackupForAnOlderRelease(t *testing.T) {
 	taken, err := backup.Take(ctx, s.Store, p, backup.Options{New: true, Level: feature.Replicas})
 	wantFailure(t, cmp.Or(err, taken.Ledger.Err()), "acceleration of bucket photos")
 	s = start(t)
-	must(t, restore(ctx, s.Store, p, backup.RestoreOptions{}))
+	require.NoError(t, restore(ctx, s.Store, p, backup.RestoreOptions{}))
 	s.expect(t, m)
 	if versioning := s.s3(t, "GET", "photos?versioning", ""); taken.Backup.Level > feature.Replicas || !strings.Contains(versioning, "Enabled") {
 		t.Errorf("the backup needs level %d, and restores %s", taken.Backup.Level, versioning)

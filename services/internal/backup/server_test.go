@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/backup"
 	"hangar.example/hangar.git/services/internal/datadir"
@@ -48,17 +49,10 @@ func (w startupWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func start(t testing.TB, env ...string) *server {
 	t.Helper()
 	var cfg standalone.Config
-	must(t, config.Parse(&cfg, append([]string{
+	require.NoError(t, config.Parse(&cfg, append([]string{
 		"HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=", "HANGAR_ADMIN_ADDR=127.0.0.1:0", "HANGAR_LOG_LEVEL=ERROR",
 		"HANGAR_DEFAULT_ACCESS_KEY=" + keyID, "HANGAR_DEFAULT_SECRET_KEY=" + secret,
 	}, env...)))
@@ -76,10 +70,10 @@ func start(t testing.TB, env ...string) *server {
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
 		cancel()
-		must(t, <-ended)
+		require.NoError(t, <-ended)
 	})
 	access, err := datadir.ReadAccess(cfg.Dir)
-	must(t, err)
+	require.NoError(t, err)
 	api := &adminclient.Client{Access: adminclient.Access{Endpoint: access.AdminEndpoint, Token: access.AdminToken}, HTTP: &http.Client{Transport: transport}}
 	return &server{backup.Store{API: api}, access.S3Endpoint, access.Region}
 }
@@ -88,13 +82,13 @@ func start(t testing.TB, env ...string) *server {
 func (s *server) request(t testing.TB, id, method, target, body string) (string, bool) {
 	t.Helper()
 	u, err := url.Parse(target)
-	must(t, err)
+	require.NoError(t, err)
 	bucket, key, _ := strings.Cut(u.Path, "/")
 	b, err := remote.Open(remote.Address{Endpoint: s.s3URL, Name: bucket, Region: s.region, KeyID: id, Secret: secret})
-	must(t, err)
+	require.NoError(t, err)
 	defer b.Close()
 	resp, err := b.Raw(t.Context(), method, key, u.Query(), []byte(body))
-	must(t, err)
+	require.NoError(t, err)
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
 	return string(answer), err == nil && resp.StatusCode/100 == 2
@@ -112,7 +106,7 @@ func (s *server) s3(t testing.TB, method, target, body string) string {
 func (s *server) admin(t testing.TB, method, operation string, body, result any) {
 	t.Helper()
 	a, err := s.API.Call(t.Context(), adminclient.Request{Method: method, Operation: operation, Body: body})
-	must(t, cmp.Or(err, a.Decode(&result)))
+	require.NoError(t, cmp.Or(err, a.Decode(&result)))
 }
 
 // model holds the content of objects by "bucket/key".
@@ -176,7 +170,7 @@ var nightly = backup.Options{Keep: time.Nanosecond}
 
 func directory(t testing.TB) backup.Repository {
 	p, err := backup.OpenRepository(t.TempDir(), nil)
-	must(t, err)
+	require.NoError(t, err)
 	return p
 }
 
@@ -184,7 +178,7 @@ func directory(t testing.TB) backup.Repository {
 func (s *server) firstBackup(t testing.TB) backup.Repository {
 	t.Helper()
 	p := directory(t)
-	must(t, take(t.Context(), s.Store, p, backup.Options{New: true}))
+	require.NoError(t, take(t.Context(), s.Store, p, backup.Options{New: true}))
 	return p
 }
 
@@ -199,7 +193,7 @@ type provider struct {
 func newProvider(t *testing.T, s *server) *provider {
 	s.s3(t, "PUT", "offsite", "")
 	target, err := url.Parse(s.s3URL)
-	must(t, err)
+	require.NoError(t, err)
 	p, proxy := &provider{}, httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
 	front := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -211,7 +205,7 @@ func newProvider(t *testing.T, s *server) *provider {
 	}))
 	t.Cleanup(front.Close)
 	bundle := filepath.Join(t.TempDir(), "ca.crt")
-	must(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}), 0o600))
+	require.NoError(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: front.Certificate().Raw}), 0o600))
 	p.env = map[string]string{"AWS_ENDPOINT_URL": front.URL, "AWS_REGION": s.region, "AWS_ACCESS_KEY_ID": keyID, "AWS_SECRET_ACCESS_KEY": secret, "AWS_CA_BUNDLE": bundle}
 	return p
 }
@@ -219,12 +213,12 @@ func newProvider(t *testing.T, s *server) *provider {
 // location returns an empty location at the provider.
 func (p *provider) location(t testing.TB) backup.Repository {
 	r, err := backup.OpenRepository("s3://offsite/"+rand.Text(), func(name string) string { return p.env[name] })
-	must(t, err)
+	require.NoError(t, err)
 	return r
 }
 
 func files(t testing.TB, p backup.Repository, folder string) (names []string) {
-	must(t, p.List(t.Context(), folder, func(f backup.File) { names = append(names, f.Name) }))
+	require.NoError(t, p.List(t.Context(), folder, func(f backup.File) { names = append(names, f.Name) }))
 	return names
 }
 

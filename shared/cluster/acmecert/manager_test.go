@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/acmecert/acmetest"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -29,13 +30,6 @@ const (
 	testDomain = "s3.hangar.test"
 	day        = 24 * time.Hour
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // cluster holds the metadata rows, the keys and the clock that the managers of a test share. Ports
 // 80 and 443 lead to the manager in the field `front`, which never orders certificates.
@@ -315,20 +309,20 @@ func TestRootKeyProtectsTheRecords(t *testing.T) {
 		t.Fatal("the key that was stored in plaintext is still in use")
 	}
 	keyring, err := c.ring.Load().Change(testEpoch, func(d *sealkey.Draft) error { return d.Begin(false) })
-	check(t, err)
+	require.NoError(t, err)
 	c.ring.Store(sealkey.Open(given, keyring))
 	if !c.shared(m).Equal(sealed) {
 		t.Error("the creation of the keyring replaced the certificate")
 	}
 	for _, name := range []string{"", testDomain} {
 		r, err := m.read(t.Context(), name)
-		check(t, err)
+		require.NoError(t, err)
 		key := r.AccountKey
 		if name != "" {
 			key = r.Certificate.Key
 		}
 		row, err := c.rows.Get(t.Context(), m.rowKey(name))
-		check(t, err)
+		require.NoError(t, err)
 		if bytes.Contains(row.Value.Body, key) || bytes.Contains(row.Value.Body, []byte(base64.StdEncoding.EncodeToString(key))) {
 			t.Errorf("row %q has its private key in plaintext", name)
 		}
@@ -342,7 +336,7 @@ func TestRootKeyProtectsTheRecords(t *testing.T) {
 
 	for _, h := range []string{`{}`, `{"sealed":true}`} {
 		_, err = c.rows.Put(t.Context(), m.rowKey(testDomain), &metaapi.Value{Head: []byte(h), Body: []byte(`{"challenge":{"path":"/x","response":"forged"}}`)})
-		check(t, err)
+		require.NoError(t, err)
 		if forged, err := c.manager().challenge(t.Context(), testDomain); forged != nil || err != nil {
 			t.Errorf("a forged challenge with the head %s: %v, %v", h, forged, err)
 		}
@@ -361,8 +355,8 @@ func TestNothingIsStoredBeforeAllNodesSupportIt(t *testing.T) {
 func TestServeChallengesEndsWithItsContext(t *testing.T) {
 	c := newCluster(t, nil)
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	check(t, c.front.ServeChallenges(ctx, l))
+	require.NoError(t, c.front.ServeChallenges(ctx, l))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -38,7 +39,7 @@ func placement(meta, blocks [2]byte) catalog.Placement {
 
 func begin(t *testing.T, l catalog.Layout, p catalog.Placement) catalog.Layout {
 	t.Helper()
-	return must[catalog.Layout](t)(l.Begin(p, time.Unix(1, 0)))
+	return require.Value(l.Begin(p, time.Unix(1, 0)))(t)
 }
 
 var bothLows = map[layout.Partition]register.Tag{0: {Time: 7}, 1: {}}
@@ -94,7 +95,7 @@ func TestSplitPartitions(t *testing.T) {
 // TestReplace: one node goes where another was, and nothing else moves.
 func TestReplace(t *testing.T) {
 	l := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
-	next := must[catalog.Layout](t)(l.Replace(nodeID(2), nodeID(5), time.Unix(1, 0)))
+	next := require.Value(l.Replace(nodeID(2), nodeID(5), time.Unix(1, 0)))(t)
 	want := begin(t, l, placement([2]byte{1, 5}, [2]byte{3, 4}))
 	if d := cmp.Diff(want, next); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
@@ -215,7 +216,7 @@ func TestLeaseOverNATS(t *testing.T) {
 		who  *catalog.Candidate
 		want bool
 	}{{first, true}, {second, false}, {first, true}, {second, false}} {
-		if held := must[bool](t)(s.TryLease(ctx(t), c.who)); held != c.want {
+		if held := require.Value(s.TryLease(ctx(t), c.who))(t); held != c.want {
 			t.Fatalf("candidate %s holds it: %v", c.who.Holder, held)
 		}
 	}
@@ -223,7 +224,7 @@ func TestLeaseOverNATS(t *testing.T) {
 		if err := s.ReleaseLease(ctx(t), c); err != nil {
 			t.Fatal(err)
 		}
-		if held := must[bool](t)(s.TryLease(ctx(t), second)); held != (c == first) {
+		if held := require.Value(s.TryLease(ctx(t), second))(t); held != (c == first) {
 			t.Fatalf("after %s gave it up, 2 holds it: %v", c.Holder, held)
 		}
 	}
@@ -235,7 +236,7 @@ func TestTwoDriversAtOnce(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.store(), b.mirror(MirrorOptions{})
 	born := begin(t, catalog.Layout{}, placement([2]byte{1, 2}, [2]byte{3, 4}))
-	rev := must[catalog.Revision](t)(s.ApplyLayout(ctx(t), born, 0, 0))
+	rev := require.Value(s.ApplyLayout(ctx(t), born, 0, 0))(t)
 	if _, _, err := s.AbortChange(ctx(t), 1); !fault.Is(err, fault.Conflict) {
 		t.Errorf("abort at rest: %v", err)
 	}

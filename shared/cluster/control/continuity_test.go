@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/natsd"
@@ -103,7 +104,7 @@ func TestAnOldStreamIsNotFollowed(t *testing.T) {
 
 	b.swap(func(dir string) { copyTree(t, backup, dir) })
 	doubted(t, m, fault.Conflict)
-	copyOf := must[[]byte](t)(os.ReadFile(exported))
+	copyOf := require.Value(os.ReadFile(exported))(t)
 	late := filepath.Join(t.TempDir(), "control.export")
 	if err := os.WriteFile(late, copyOf, 0o600); err != nil {
 		t.Fatal(err)
@@ -148,7 +149,7 @@ func TestOutdatedStreamIsDetectedDespiteAHigherRevision(t *testing.T) {
 	b.sync(s, m)
 	b.swap(func(dir string) {
 		copyTree(t, backup, dir)
-		alone := must[*natsd.Server](t)(natsd.Start(natsd.Options{Dir: dir, Listen: "127.0.0.1:0", Logger: quiet}))
+		alone := require.Value(natsd.Start(natsd.Options{Dir: dir, Listen: "127.0.0.1:0", Logger: quiet}))(t)
 		defer alone.Shutdown()
 		other := &broker{t: t, url: alone.ClientURL()}
 		for range 5 {
@@ -168,8 +169,8 @@ func TestOutdatedStreamIsDetectedDespiteAHigherRevision(t *testing.T) {
 // stream prevents the removal of the directory.
 func deleteStream(t *testing.T, nc *nats.Conn) {
 	t.Helper()
-	js := must[jetstream.JetStream](t)(jetstream.New(nc))
-	must[jetstream.Stream](t)(js.CreateStream(ctx(t), jetstream.StreamConfig{Name: "other"}))
+	js := require.Value(jetstream.New(nc))(t)
+	require.Value(js.CreateStream(ctx(t), jetstream.StreamConfig{Name: "other"}))(t)
 	if err := js.DeleteStream(ctx(t), streamName); err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +200,7 @@ func TestALostStreamIsNotForgotten(t *testing.T) {
 	if err != nil || c.Cluster != "one" {
 		t.Fatalf("the copy is of cluster %v, %v", c, err)
 	}
-	if _, err := other.Restore(ctx(t), bytes.NewReader(must[[]byte](t)(os.ReadFile(file))), false); err != nil {
+	if _, err := other.Restore(ctx(t), bytes.NewReader(require.Value(os.ReadFile(file))(t)), false); err != nil {
 		t.Errorf("a cluster in which nothing was made is in the way: %v", err)
 	}
 	trusted(t, m)
@@ -215,7 +216,7 @@ func TestRecover(t *testing.T) {
 	if err := m.Export(file); err != nil {
 		t.Fatal(err)
 	}
-	c := must[*Copy](t)(ReadCopy(file))
+	c := require.Value(ReadCopy(file))(t)
 	if why, err := s.Recover(ctx(t), c); why != nil || err != nil {
 		t.Fatalf("nothing is wrong: %v, %v", why, err)
 	}
@@ -285,10 +286,10 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 	if len(older) != olderCopies {
 		t.Fatalf("older copies: %v", older)
 	}
-	last := must[*Copy](t)(ReadCopy(file)).Revision
+	last := require.Value(ReadCopy(file))(t).Revision
 	for _, name := range older {
-		c := must[*Copy](t)(ReadCopy(name))
-		if c.Revision >= last || must[os.FileInfo](t)(os.Stat(name)).Mode().Perm() != 0o600 {
+		c := require.Value(ReadCopy(name))(t)
+		if c.Revision >= last || require.Value(os.Stat(name))(t).Mode().Perm() != 0o600 {
 			t.Errorf("%s is of revision %d, after it comes %d", name, c.Revision, last)
 		}
 		last = c.Revision

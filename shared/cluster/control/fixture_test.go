@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
@@ -100,19 +101,9 @@ func ctx(t testing.TB) context.Context {
 	return c
 }
 
-func must[T any](t testing.TB) func(T, error) T {
-	return func(v T, err error) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
-
 func (b *broker) sync(s *Store, m *Mirror) *View {
 	b.t.Helper()
-	return must[*View](b.t)(s.Sync(ctx(b.t), m))
+	return require.Value(s.Sync(ctx(b.t), m))(b.t)
 }
 
 // viewOf shows records.
@@ -120,7 +111,7 @@ func viewOf(t testing.TB, records map[string]any) *View {
 	t.Helper()
 	s := newState(quiet)
 	for key, v := range records {
-		s.apply(key, must[[]byte](t)(encodeRecord(v)), false, s.revision+1)
+		s.apply(key, require.Value(encodeRecord(v))(t), false, s.revision+1)
 	}
 	return s.snapshot(emptyView())
 }

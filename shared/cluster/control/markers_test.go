@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -25,7 +26,7 @@ func TestTombstonesArePurged(t *testing.T) {
 	if err := m.Export(file); err != nil {
 		t.Fatal(err)
 	}
-	late := must[*Copy](t)(ReadCopy(file)).state
+	late := require.Value(ReadCopy(file))(t).state
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), withdrawn.ID); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -46,7 +47,7 @@ func TestMirrorWaitsForTheStream(t *testing.T) {
 // TestAStreamOfAnEarlierVersion gets what mirrors need of it.
 func TestAStreamOfAnEarlierVersion(t *testing.T) {
 	b := startBroker(t)
-	js := must[jetstream.JetStream](t)(jetstream.New(b.connect()))
+	js := require.Value(jetstream.New(b.connect()))(t)
 	cfg := streamConfig(1)
 	cfg.AllowDirect, cfg.RePublish = false, nil
 	if _, err := js.CreateStream(ctx(t), cfg); err != nil {
@@ -165,7 +166,7 @@ func TestExportAndRestore(t *testing.T) {
 	if fi, err := os.Stat(file); err != nil || fi.Mode().Perm() != 0o600 {
 		t.Fatalf("%v %v", fi.Mode(), err)
 	}
-	export := must[[]byte](t)(os.ReadFile(file))
+	export := require.Value(os.ReadFile(file))(t)
 
 	if _, err := s.Restore(ctx(t), bytes.NewReader(export), false); !fault.Is(err, fault.AlreadyExists) {
 		t.Fatalf("a stream in use was restored over: %v", err)
@@ -225,7 +226,7 @@ func TestMirrorPersistsItself(t *testing.T) {
 	b := startBroker(t)
 	file := filepath.Join(t.TempDir(), "control.export")
 	s := b.store()
-	m := must[*Mirror](t)(NewMirror(b.connect(), MirrorOptions{Log: quiet, PersistTo: file}))
+	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet, PersistTo: file}))(t)
 	run, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- m.Run(run) }()
@@ -246,7 +247,7 @@ func TestMirrorPersistsItself(t *testing.T) {
 func TestStateIsIdempotentAndIgnoresTheOld(t *testing.T) {
 	s := newState(quiet)
 	put := func(name string, rev catalog.Revision) {
-		b := must[[]byte](t)(encodeRecord(catalog.Key{ID: "key-one1", Name: name, Secret: "secret"}))
+		b := require.Value(encodeRecord(catalog.Key{ID: "key-one1", Name: name, Secret: "secret"}))(t)
 		s.apply("key.key-one1", b, false, rev)
 	}
 	put("old", 1)
@@ -327,7 +328,7 @@ func TestAccessRevision(t *testing.T) {
 	if err := m.Export(file); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Restore(ctx(t), bytes.NewReader(must[[]byte](t)(os.ReadFile(file))), true); err != nil {
+	if _, err := s.Restore(ctx(t), bytes.NewReader(require.Value(os.ReadFile(file))(t)), true); err != nil {
 		t.Fatal(err)
 	}
 	if v := b.sync(s, b.mirror(MirrorOptions{})); v.Access <= last || v.Access > v.Revision {
@@ -368,7 +369,7 @@ func TestNamesOfAKey(t *testing.T) {
 	rev := catalog.Revision(0)
 	put := func(key string, v any) {
 		rev++
-		s.apply(key, must[[]byte](t)(encodeRecord(v)), false, rev)
+		s.apply(key, require.Value(encodeRecord(v))(t), false, rev)
 	}
 	one, two := catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"key-one1": catalog.AllPermissions}},
 		catalog.Bucket{ID: object.NewBucketID(), Keys: map[string]catalog.Permission{"key-one1": {Read: true}}}

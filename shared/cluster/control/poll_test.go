@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
@@ -43,13 +44,13 @@ func TestPollIntervalGrowsWhileIdle(t *testing.T) {
 func TestMirrorRecoversFromALostNotification(t *testing.T) {
 	b := startBroker(t)
 	s := b.store()
-	m := must[*Mirror](t)(NewMirror(b.connect(), MirrorOptions{Log: quiet}))
+	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
 	m.polls.idlePolls = 100
 	b.run(m)
 	b.sync(s, m)
 	silent := streamConfig(1)
 	silent.RePublish = nil
-	js := must[jetstream.JetStream](t)(jetstream.New(b.connect()))
+	js := require.Value(jetstream.New(b.connect()))(t)
 	if _, err := js.UpdateStream(ctx(t), silent); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -15,12 +16,12 @@ import (
 func TestWriteOverLostRecordIsRefused(t *testing.T) {
 	b := startBroker(t)
 	m := b.mirror(MirrorOptions{})
-	s := must[*Store](t)(OpenStore(ctx(t), b.connect(), StoreOptions{Mirror: m}))
+	s := require.Value(OpenStore(ctx(t), b.connect(), StoreOptions{Mirror: m}))(t)
 	live, deleted := keyOfKey("GKlive"), keyOfKey("GKdeleted")
-	must[catalog.Revision](t)(s.put(ctx(t), live, catalog.Key{ID: "GKlive"}, 0))
-	rev := must[catalog.Revision](t)(s.put(ctx(t), deleted, catalog.Key{ID: "GKdeleted"}, 0))
-	must[catalog.Revision](t)(s.remove(ctx(t), deleted, rev))
-	must[catalog.Revision](t)(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))
+	require.Value(s.put(ctx(t), live, catalog.Key{ID: "GKlive"}, 0))(t)
+	rev := require.Value(s.put(ctx(t), deleted, catalog.Key{ID: "GKdeleted"}, 0))(t)
+	require.Value(s.remove(ctx(t), deleted, rev))(t)
+	require.Value(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))(t)
 	b.sync(s, m)
 
 	for _, key := range []string{live, deleted} {
@@ -42,12 +43,12 @@ func TestEmptyReplicaIsAwaited(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)
 	s := b.store()
-	m := must[*Mirror](t)(NewMirror(b.connect(), MirrorOptions{Log: quiet}))
+	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
 	at, leader := readerFrom(m.nc, &m.mu, quiet, nil), extent{last: 1, messages: 1, led: true}
 	if err := m.catchUp(ctx(t), at, leader); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("while the replica is empty: %v", err)
 	}
-	must[catalog.Revision](t)(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))
+	require.Value(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))(t)
 	if err := m.catchUp(ctx(t), at, leader); err != nil || revOf(m, keyStaged) != 1 {
 		t.Errorf("the record is at revision %d: %v", revOf(m, keyStaged), err)
 	}
@@ -59,13 +60,13 @@ func TestPartlyFilledReplicaIsAwaited(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t)
 	s := b.store()
-	m := must[*Mirror](t)(NewMirror(b.connect(), MirrorOptions{Log: quiet}))
-	must[catalog.Revision](t)(s.put(ctx(t), "future.record", catalog.StagedLayout{}, 0))
+	m := require.Value(NewMirror(b.connect(), MirrorOptions{Log: quiet}))(t)
+	require.Value(s.put(ctx(t), "future.record", catalog.StagedLayout{}, 0))(t)
 	at, leader := readerFrom(m.nc, &m.mu, quiet, nil), extent{last: 2, messages: 2, led: true}
 	if err := m.catchUp(ctx(t), at, leader); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("while the replica lacks a record: %v", err)
 	}
-	must[catalog.Revision](t)(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))
+	require.Value(s.put(ctx(t), keyStaged, catalog.StagedLayout{}, 0))(t)
 	if err := m.catchUp(ctx(t), at, leader); err != nil || revOf(m, keyStaged) != 2 {
 		t.Errorf("the record is at revision %d: %v", revOf(m, keyStaged), err)
 	}

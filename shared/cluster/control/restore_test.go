@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
@@ -29,7 +30,7 @@ func dropNextRequest(t *testing.T, b *broker, s *Store) {
 	if err := errors.Join(err, relay.Flush()); err != nil {
 		t.Fatal(err)
 	}
-	s.js = must[jetstream.JetStream](t)(jetstream.NewWithAPIPrefix(s.nc, prefix))
+	s.js = require.Value(jetstream.NewWithAPIPrefix(s.nc, prefix))(t)
 }
 
 // TestStartupSurvivesALostRequest checks the calls with which a starting admin process examines and
@@ -56,7 +57,7 @@ func TestStartupSurvivesALostRequest(t *testing.T) {
 				t.Fatal(err)
 			}
 			m := b.mirror(MirrorOptions{})
-			must[*View](t)(s.Sync(ctx(t), m))
+			require.Value(s.Sync(ctx(t), m))(t)
 			dropNextRequest(t, b, s)
 			call(t, s, m)
 		})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/cputime"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -132,7 +133,7 @@ func TestStartFromACopyDetectsMissingRecords(t *testing.T) {
 // FuzzShorten checks that decompress restores every compressed value.
 func FuzzShorten(f *testing.F) {
 	for _, v := range manyBuckets(1) {
-		f.Add(must[[]byte](f)(encodeRecord(v)))
+		f.Add(require.Value(encodeRecord(v))(f))
 	}
 	f.Add([]byte("{\n}"))
 	f.Add([]byte(strings.Repeat("0123456789abcdef", 100) + "abcABC\x7f\xff"))
@@ -148,9 +149,9 @@ func FuzzShorten(f *testing.F) {
 func (b *broker) populate(records iter.Seq2[string, any]) {
 	b.t.Helper()
 	b.store() // creates the stream
-	js := must[jetstream.JetStream](b.t)(jetstream.New(b.connect(), jetstream.WithPublishAsyncMaxPending(4096)))
+	js := require.Value(jetstream.New(b.connect(), jetstream.WithPublishAsyncMaxPending(4096)))(b.t)
 	for key, v := range records {
-		if _, err := js.PublishAsync(subjectPrefix+key, must[[]byte](b.t)(encodeRecord(v)), jetstream.WithStallWait(time.Minute)); err != nil {
+		if _, err := js.PublishAsync(subjectPrefix+key, require.Value(encodeRecord(v))(b.t), jetstream.WithStallWait(time.Minute)); err != nil {
 			b.t.Fatal(err)
 		}
 	}
@@ -213,12 +214,12 @@ func BenchmarkChange(b *testing.B) {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
 			s := newState(quiet)
 			for key, v := range manyBuckets(n) {
-				s.apply(key, must[[]byte](b)(encodeRecord(v)), false, s.revision+1)
+				s.apply(key, require.Value(encodeRecord(v))(b), false, s.revision+1)
 			}
 			s.complete = s.revision
 			v := s.snapshot(emptyView())
 			bucket := v.BucketIDs()[n/2]
-			record := must[[]byte](b)(encodeRecord(catalog.Alias{Bucket: bucket}))
+			record := require.Value(encodeRecord(catalog.Alias{Bucket: bucket}))(b)
 			for i := 0; b.Loop(); i++ {
 				name := fmt.Sprint("new-", i%1000)
 				s.apply(keyOfAlias(name), record, false, s.revision+1)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -23,7 +24,7 @@ func (b *broker) keyed(o MirrorOptions, roots ...sealkey.Key) (*Store, *Mirror) 
 	b.t.Helper()
 	m := b.mirror(o)
 	unlock(m, roots...)
-	s := must[*Store](b.t)(OpenStore(ctx(b.t), b.connect(), StoreOptions{Mirror: m}))
+	s := require.Value(OpenStore(ctx(b.t), b.connect(), StoreOptions{Mirror: m}))(b.t)
 	if _, _, err := s.CreateCluster(ctx(b.t), catalog.Cluster{ID: "c", Region: "hangar", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
 		b.t.Fatal(err)
 	}
@@ -103,8 +104,8 @@ func TestEncryptedSecretIsBoundToItsRecord(t *testing.T) {
 	b := startBroker(t)
 	s, m := b.keyed(MirrorOptions{}, sealkey.New())
 	mine, other := newKey(t, s), newKey(t, s)
-	from, to := must[entry](t)(s.read(ctx(t), keyOfKey(mine.ID))), must[entry](t)(s.read(ctx(t), keyOfKey(other.ID)))
-	must[catalog.Revision](t)(s.write(ctx(t), keyOfKey(other.ID), entry{value: bytes.ReplaceAll(from.value, []byte(mine.ID), []byte(other.ID))}, to.rev))
+	from, to := require.Value(s.read(ctx(t), keyOfKey(mine.ID)))(t), require.Value(s.read(ctx(t), keyOfKey(other.ID)))(t)
+	require.Value(s.write(ctx(t), keyOfKey(other.ID), entry{value: bytes.ReplaceAll(from.value, []byte(mine.ID), []byte(other.ID))}, to.rev))(t)
 	if v := b.sync(s, m); v.CheckSecret(v.Key(other.ID).Secret) == nil {
 		t.Error("a secret was moved to another key")
 	}
@@ -115,7 +116,7 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 	file := filepath.Join(dir, "control.export")
 	s, m := b.keyed(MirrorOptions{PersistTo: file})
 	kept, deleted := newKey(t, s), newKey(t, s)
-	must[catalog.Revision](t)(s.DeleteKey(ctx(t), b.sync(s, m), deleted.ID))
+	require.Value(s.DeleteKey(ctx(t), b.sync(s, m), deleted.ID))(t)
 	if err := os.WriteFile(file+".1", []byte(kept.Secret), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +126,7 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 		t.Fatal(err)
 	}
 	unlock(m, sealkey.New())
-	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
+	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))(t)
 	pieces, late := 0, errors.New("a process is behind")
 	err := s.Wash(ctx(t), func(context.Context, catalog.Revision) error {
 		if pieces++; pieces > 3 {
@@ -133,13 +134,13 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 		}
 		return nil
 	})
-	if left := must[entry](t)(s.read(ctx(t), keyPadding)); !errors.Is(err, late) || pieces != 4 || len(left.value) > 0 {
+	if left := require.Value(s.read(ctx(t), keyPadding))(t); !errors.Is(err, late) || pieces != 4 || len(left.value) > 0 {
 		t.Errorf("the padding goes on past a process that is behind, or stays: %v", err)
 	}
 	if err := s.Wash(ctx(t), m.WaitRevision); err == nil || !m.View().Seals().Stored().Stained {
 		t.Error("a wash ended although a secret is in plain")
 	}
-	if n := must[int](t)(s.SealRecords(ctx(t), b.sync(s, m))); n != 1 {
+	if n := require.Value(s.SealRecords(ctx(t), b.sync(s, m)))(t); n != 1 {
 		t.Errorf("%d records were sealed", n)
 	}
 	if err := s.Wash(ctx(t), m.WaitRevision); err != nil {
@@ -160,7 +161,7 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 	}
 	b.restart()
 	v := b.sync(s, m)
-	if was := must[bool](t)(s.WasKey(ctx(t), deleted.ID)); !was || v.Key(kept.ID).Secret != kept.Secret || v.Cluster.ID != "c" || m.Doubt() != nil {
+	if was := require.Value(s.WasKey(ctx(t), deleted.ID))(t); !was || v.Key(kept.ID).Secret != kept.Secret || v.Cluster.ID != "c" || m.Doubt() != nil {
 		t.Errorf("the wash has changed something: %v", m.Doubt())
 	}
 }
@@ -172,14 +173,14 @@ func TestSecretsOfABackup(t *testing.T) {
 		s, m := b.keyed(MirrorOptions{}, roots...)
 		k := newKey(t, s)
 		b.sync(s, m)
-		return k, must[[]Record](t)(m.Portable())
+		return k, require.Value(m.Portable())(t)
 	}
 	b := startBrokerThat(t, true)
 	s, m := b.keyed(MirrorOptions{}, root)
 	for _, roots := range [][]sealkey.Key{nil, {root}} {
 		k, records := backupOf(roots...)
 		for range 2 {
-			if done := must[Adopted](t)(s.Adopt(ctx(t), records, false)); done.Kept != nil {
+			if done := require.Value(s.Adopt(ctx(t), records, false))(t); done.Kept != nil {
 				t.Errorf("records differ from themselves: %+v", done.Kept)
 			}
 		}
@@ -200,12 +201,12 @@ func TestRulesMatchEncryptedTags(t *testing.T) {
 		t.Fatal(err)
 	}
 	unlock(m, sealkey.New())
-	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))
-	must[int](t)(s.SealRecords(ctx(t), b.sync(s, m)))
+	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))(t)
+	require.Value(s.SealRecords(ctx(t), b.sync(s, m)))(t)
 	ring := b.sync(s, m).Seals()
 	_, node := b.keyed(MirrorOptions{})
 	for value, want := range map[string]bool{"v": true, "w": false} {
-		sealed := must[[]byte](t)(ring.SealTag(ring.Stored().Tags, made.ID, "k", value))
+		sealed := require.Value(ring.SealTag(ring.Stored().Tags, made.ID, "k", value))(t)
 		if got, ok := node.View().Bucket(made.ID).RuleTagOf(string(sealed)); ok != want || ok && got != tag {
 			t.Errorf("k=%s is %v, %t to a node without keys", value, got, ok)
 		}
@@ -223,16 +224,16 @@ func TestARestoreKeepsYoungerKeys(t *testing.T) {
 		if err := m.Export(file); err != nil {
 			t.Fatal(err)
 		}
-		return must[[]byte](t)(os.ReadFile(file))
+		return require.Value(os.ReadFile(file))(t)
 	}
 	plain := export()
 	unlock(m, root)
-	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))
-	must[int](t)(s.SealRecords(ctx(t), m.View()))
+	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(true) }))(t)
+	require.Value(s.SealRecords(ctx(t), m.View()))(t)
 	sealed := export()
-	must[catalog.Revision](t)(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Create("payroll") }))
+	require.Value(s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Create("payroll") }))(t)
 	for _, old := range [][]byte{sealed, plain} {
-		must[catalog.Revision](t)(b.store().Restore(ctx(t), bytes.NewReader(old), true))
+		require.Value(b.store().Restore(ctx(t), bytes.NewReader(old), true))(t)
 		_, fresh := b.keyed(MirrorOptions{}, root)
 		if _, err := fresh.View().Seals().ByName("payroll"); err != nil || fresh.View().Key(k.ID).Secret != k.Secret {
 			t.Errorf("after a restore: %v", err)

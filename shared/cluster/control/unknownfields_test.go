@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -87,13 +88,13 @@ func TestEveryChangeKeepsUnknownFields(t *testing.T) {
 	}
 	keys := []string{keyOfKey(k.ID), keyOfBucket(bkt.ID), keyOfToken(token.ID), keyLayout}
 	for _, key := range keys {
-		e := must[entry](t)(s.read(ctx(t), key))
+		e := require.Value(s.read(ctx(t), key))(t)
 		e.value = []byte(strings.Replace(string(e.value), `"data":{`, `"data":{"later":{"a":[1]},`, 1))
-		must[catalog.Revision](t)(s.write(ctx(t), key, e, e.rev))
+		require.Value(s.write(ctx(t), key, e, e.rev))(t)
 	}
-	must[catalog.Revision](t)(s.Allow(ctx(t), bkt.ID, k.ID, catalog.AllPermissions))
-	must[catalog.Revision](t)(s.Deny(ctx(t), bkt.ID, k.ID, catalog.Permission{Owner: true}))
-	must[catalog.Revision](t)(s.AddLocalAlias(ctx(t), bkt.ID, k.ID, "mine"))
+	require.Value(s.Allow(ctx(t), bkt.ID, k.ID, catalog.AllPermissions))(t)
+	require.Value(s.Deny(ctx(t), bkt.ID, k.ID, catalog.Permission{Owner: true}))(t)
+	require.Value(s.AddLocalAlias(ctx(t), bkt.ID, k.ID, "mine"))(t)
 	if _, _, err := s.UpdateToken(ctx(t), token.ID, func(t *catalog.Token) error { t.Name = "u"; return nil }); err != nil {
 		t.Fatal(err)
 	}
@@ -102,12 +103,12 @@ func TestEveryChangeKeepsUnknownFields(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Version, l.Roles = 2, []catalog.Role{{Node: object.NewNodeID(), Service: catalog.ServiceMeta, Zone: "z"}}
-	must[catalog.Revision](t)(s.ApplyLayout(ctx(t), *l, rev, 0))
+	require.Value(s.ApplyLayout(ctx(t), *l, rev, 0))(t)
 	if _, err := s.DeleteKey(ctx(t), b.sync(s, m), k.ID); err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range keys[1:] {
-		if e := must[entry](t)(s.read(ctx(t), key)); !strings.Contains(string(e.value), `"later":{"a":[1]}`) {
+		if e := require.Value(s.read(ctx(t), key))(t); !strings.Contains(string(e.value), `"later":{"a":[1]}`) {
 			t.Errorf("%s: %s", key, e.value)
 		}
 	}

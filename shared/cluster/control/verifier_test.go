@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -47,7 +48,7 @@ func newSignedCluster(t *testing.T, shared bool) *signedCluster {
 	c.restart(sealkey.Line{ID: c.root.ID(), Key: &c.root})
 	t.Cleanup(func() { c.stop() })
 	c.ok(c.s.ChangeKeyring(ctx(t), func(d *sealkey.Draft) error { return d.Begin(false) }))
-	must[int](t)(c.s.SealRecords(ctx(t), c.view()))
+	require.Value(c.s.SealRecords(ctx(t), c.view()))(t)
 	c.ok(0, c.s.Authenticate(ctx(t)))
 	c.wantRefused()
 	return c
@@ -69,19 +70,21 @@ func (c *signedCluster) restart(roots ...sealkey.Line) {
 	if roots == nil {
 		roots = []sealkey.Line{{ID: c.root.ID(), Key: &c.root}}
 	}
-	m := must[*Mirror](c.t)(NewMirror(c.connect(), c.options))
+	m := require.Value(NewMirror(c.connect(), c.options))(c.t)
 	run, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { defer close(done); _ = m.Run(run) }()
 	c.m, c.stop = m, func() { cancel(); <-done }
-	c.s = must[*Store](c.t)(OpenStore(ctx(c.t), c.connect(), StoreOptions{Mirror: m}))
+	c.s = require.Value(OpenStore(ctx(c.t), c.connect(), StoreOptions{Mirror: m}))(c.t)
 	c.view()
 	m.Unlock(roots)
 }
 
 func (c *signedCluster) view() *View { return c.sync(c.s, c.m) }
 
-func (c *signedCluster) raw(key string) entry { return must[entry](c.t)(c.keyless.read(ctx(c.t), key)) }
+func (c *signedCluster) raw(key string) entry {
+	return require.Value(c.keyless.read(ctx(c.t), key))(c.t)
+}
 
 func (c *signedCluster) overwrite(key string, e entry) {
 	c.ok(c.keyless.write(ctx(c.t), key, e, c.raw(key).rev))
@@ -104,7 +107,7 @@ func (c *signedCluster) export() []byte {
 	file := filepath.Join(c.t.TempDir(), "copy")
 	c.view()
 	c.ok(0, c.m.Export(file))
-	return must[[]byte](c.t)(os.ReadFile(file))
+	return require.Value(os.ReadFile(file))(c.t)
 }
 
 func TestForgedRecordsAreIgnored(t *testing.T) {
@@ -190,13 +193,13 @@ func TestAuthenticationCannotBeTurnedOff(t *testing.T) {
 	c := newSignedCluster(t, true)
 	valid, foreign := c.raw(keyKeyring), sealkey.New()
 	ring := sealkey.Open([]sealkey.Line{{ID: foreign.ID(), Key: &foreign}}, c.view().Seals().Stored())
-	reset := must[*sealkey.Keyring](t)(ring.Change(time.Now(), (*sealkey.Draft).Reset))
+	reset := require.Value(ring.Change(time.Now(), (*sealkey.Draft).Reset))(t)
 	forged := newKey(t, c.keyless)
-	c.overwrite(keyCluster, entry{value: must[[]byte](t)(encodeRecord(catalog.Cluster{ID: "c", Level: feature.Released}))})
+	c.overwrite(keyCluster, entry{value: require.Value(encodeRecord(catalog.Cluster{ID: "c", Level: feature.Released}))(t)})
 	for name, e := range map[string]entry{
 		"deleted":   {marker: true},
 		"unflagged": {value: bytes.Replace(valid.value, []byte(`"authenticated":true`), []byte(`"authenticated":false`), 1)},
-		"reset":     {value: must[[]byte](t)(encodeRecord(keyringRecord{*reset}))},
+		"reset":     {value: require.Value(encodeRecord(keyringRecord{*reset}))(t)},
 	} {
 		c.overwrite(keyKeyring, e)
 		for range 2 {

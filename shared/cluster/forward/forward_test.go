@@ -12,17 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
 
 var browser = Client{Addr: netip.MustParseAddr("2001:db8::7"), Secure: true, TLSVersion: "1.3"}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestSignatureCoversClientAndRequest(t *testing.T) {
 	s := NewSecret()
@@ -44,7 +38,7 @@ func TestAnnouncementNeedsTheKeyring(t *testing.T) {
 	root := sealkey.New()
 	lines := []sealkey.Line{{ID: root.ID(), Key: &root}}
 	keyring, err := sealkey.Open(lines, nil).Change(time.Now(), func(d *sealkey.Draft) error { return d.Begin(false) })
-	must(t, err)
+	require.NoError(t, err)
 	none, keyed, keyless := sealkey.Open(nil, nil), sealkey.Open(lines, keyring), sealkey.Open(nil, keyring)
 	e := Endpoint{Addrs: []string{"gateway:3900"}, Secret: NewSecret()}
 	for name, c := range map[string]struct {
@@ -77,7 +71,7 @@ func startGateway(t *testing.T, secure bool) Endpoint {
 	}
 	t.Cleanup(server.Close)
 	hostname, err := os.Hostname()
-	must(t, err)
+	require.NoError(t, err)
 	return Endpoint{Addrs: []string{server.Listener.Addr().String()}, Hostname: hostname, TLS: secure, Secret: secret}
 }
 
@@ -87,7 +81,7 @@ func get(t *testing.T, e Endpoint) (status int, err error) {
 		return 0, err
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+Host+"/b/k?x", nil)
-	must(t, err)
+	require.NoError(t, err)
 	resp, err := conn.Do(r, browser)
 	if err != nil {
 		return 0, err

@@ -8,23 +8,18 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"hangar.example/hangar.git/internal/require"
+)
 
 // create returns an open file with synced content, in a directory of its own.
 func create(t *testing.T, content []byte) *os.File {
 	t.Helper()
 	f, err := Open(filepath.Join(t.TempDir(), "file"), os.O_RDWR|os.O_CREATE|os.O_EXCL)
-	must(t, err)
-	t.Cleanup(func() { must(t, f.Close()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, f.Close()) })
 	_, err = f.Write(content)
-	must(t, errors.Join(err, SyncData(f)))
+	require.NoError(t, errors.Join(err, SyncData(f)))
 	return f
 }
 
@@ -43,17 +38,17 @@ func TestOpenFlags(t *testing.T) {
 		t.Errorf("a missing file: %v", err)
 	}
 	f, err := Open(path, os.O_RDONLY)
-	must(t, err)
+	require.NoError(t, err)
 	if _, err := f.WriteAt([]byte("x"), 0); err == nil {
 		t.Error("a read-only file accepted a write")
 	}
-	must(t, f.Close())
+	require.NoError(t, f.Close())
 }
 
 func TestOpenFileSurvivesRenameAndRemove(t *testing.T) {
 	f := create(t, []byte("content"))
-	must(t, Rename(f.Name(), f.Name()+".moved"))
-	must(t, os.Remove(f.Name()+".moved"))
+	require.NoError(t, Rename(f.Name(), f.Name()+".moved"))
+	require.NoError(t, os.Remove(f.Name()+".moved"))
 	got := make([]byte, 7)
 	if _, err := f.ReadAt(got, 0); err != nil || string(got) != "content" {
 		t.Errorf("read %q, %v", got, err)
@@ -62,12 +57,12 @@ func TestOpenFileSurvivesRenameAndRemove(t *testing.T) {
 
 func TestRenameReplacesFileThatIsBeingRead(t *testing.T) {
 	from, to := filepath.Join(t.TempDir(), "new"), filepath.Join(t.TempDir(), "old")
-	must(t, errors.Join(os.WriteFile(from, []byte("new"), 0o600), os.WriteFile(to, []byte("old"), 0o600)))
+	require.NoError(t, errors.Join(os.WriteFile(from, []byte("new"), 0o600), os.WriteFile(to, []byte("old"), 0o600)))
 	reader, err := os.Open(to)
-	must(t, err)
+	require.NoError(t, err)
 	closed := make(chan error)
 	go func() { closed <- reader.Close() }()
-	must(t, errors.Join(Rename(from, to), <-closed))
+	require.NoError(t, errors.Join(Rename(from, to), <-closed))
 	if got, err := os.ReadFile(to); err != nil || string(got) != "new" {
 		t.Errorf("read %q, %v", got, err)
 	}
@@ -75,7 +70,7 @@ func TestRenameReplacesFileThatIsBeingRead(t *testing.T) {
 
 func TestSync(t *testing.T) {
 	path := create(t, []byte("content")).Name()
-	must(t, errors.Join(Sync(path), Sync(filepath.Dir(path))))
+	require.NoError(t, errors.Join(Sync(path), Sync(filepath.Dir(path))))
 	if err := Sync(path + ".missing"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing file: %v", err)
 	}
@@ -84,38 +79,38 @@ func TestSync(t *testing.T) {
 func TestLockIsExclusiveUntilClose(t *testing.T) {
 	dir := t.TempDir()
 	first, err := OpenDirLock(dir)
-	must(t, err)
+	require.NoError(t, err)
 	second, err := OpenDirLock(dir)
-	must(t, err)
-	must(t, TryLock(first))
+	require.NoError(t, err)
+	require.NoError(t, TryLock(first))
 	if err := TryLock(second); !errors.Is(err, ErrLocked) {
 		t.Errorf("second lock: %v", err)
 	}
-	must(t, first.Close())
-	must(t, errors.Join(TryLock(second), second.Close()))
+	require.NoError(t, first.Close())
+	require.NoError(t, errors.Join(TryLock(second), second.Close()))
 }
 
 func TestLockedFileStaysReadable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lock")
-	must(t, os.WriteFile(path, []byte("content"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("content"), 0o600))
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	must(t, err)
-	must(t, TryLock(f))
+	require.NoError(t, err)
+	require.NoError(t, TryLock(f))
 	if got, err := os.ReadFile(path); err != nil || string(got) != "content" {
 		t.Errorf("read %q, %v", got, err)
 	}
-	must(t, f.Close())
+	require.NoError(t, f.Close())
 }
 
 func TestStat(t *testing.T) {
 	f := create(t, incompressible(1<<20))
-	must(t, os.Link(f.Name(), f.Name()+".link"))
+	require.NoError(t, os.Link(f.Name(), f.Name()+".link"))
 	dir, err := Stat(filepath.Dir(f.Name()))
-	must(t, err)
+	require.NoError(t, err)
 	byPath, err := Stat(f.Name())
-	must(t, err)
+	require.NoError(t, err)
 	byHandle, err := Fstat(f)
-	must(t, err)
+	require.NoError(t, err)
 	for _, info := range []Info{byPath, byHandle} {
 		// ZFS accounts for new blocks with a delay, so the allocated size is only required to be
 		// positive.

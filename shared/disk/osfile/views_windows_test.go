@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/windows"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestFlushViewsFindsMappingsOfTheFile(t *testing.T) {
@@ -15,13 +17,13 @@ func TestFlushViewsFindsMappingsOfTheFile(t *testing.T) {
 		}
 	}
 	mapping, err := windows.CreateFileMapping(windows.Handle(f.Fd()), nil, windows.PAGE_READWRITE, 0, 0, nil)
-	must(t, err)
+	require.NoError(t, err)
 	view, err := windows.MapViewOfFile(mapping, windows.FILE_MAP_WRITE, 0, 0, 0)
-	must(t, err)
-	must(t, windows.CloseHandle(mapping))
+	require.NoError(t, err)
+	require.NoError(t, windows.CloseHandle(mapping))
 	expect(f.Name(), 1)
 	expect(f.Name()+".other", 0)
-	must(t, Sync(f.Name()))
-	must(t, windows.UnmapViewOfFile(view))
+	require.NoError(t, Sync(f.Name()))
+	require.NoError(t, windows.UnmapViewOfFile(view))
 	expect(f.Name(), 0)
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
@@ -39,17 +40,10 @@ func meter(rows metaapi.Rows) *Meter {
 	return NewMeter(rows, func() error { return nil }, slog.New(slog.DiscardHandler))
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func want(t *testing.T, rows metaapi.Rows, q Query, lines ...string) {
 	t.Helper()
 	report, err := Report(t.Context(), rows, q)
-	must(t, err)
+	require.NoError(t, err)
 	var got []string
 	for _, r := range report {
 		got = append(got, fmt.Sprintf("%s %s/%d: %d %d", r.Start.Format("02T15"), r.Key, r.Bucket[0], r.Requests, r.StoredBytes))
@@ -71,17 +65,17 @@ func TestSums(t *testing.T) {
 		t.Fatal("no error")
 	}
 	rows.lose = nil
-	must(t, a.Flush(t.Context(), midnight))
+	require.NoError(t, a.Flush(t.Context(), midnight))
 	a.Count(midnight.Add(-time.Second), Line{Key: "k", Bucket: docs, Requests: 4}) // the clock was set back
 	b.Count(midnight.Add(time.Hour), Line{Key: "l", Bucket: photos, Requests: 8})
-	must(t, errors.Join(a.Flush(t.Context(), midnight), b.Flush(t.Context(), midnight.Add(time.Hour))))
+	require.NoError(t, errors.Join(a.Flush(t.Context(), midnight), b.Flush(t.Context(), midnight.Add(time.Hour))))
 	from, until := midnight.Add(-day), midnight.Add(day)
 	want(t, rows, Query{Step: Day, From: from, Until: until}, "01T00 /0: 15 0")
 	want(t, rows, Query{Step: Day, From: from, Until: midnight}, "01T00 /0: 5 0")
 	want(t, rows, Query{Step: Day, From: from, Until: until, ByKey: true, ByBucket: true}, "01T00 l/1: 8 0", "01T00 k/2: 4 0", "01T00 k/1: 3 0")
 	want(t, rows, Query{Step: Hour, From: from, Until: until, ByTime: true, Bucket: photos}, "09T23 /0: 1 0", "10T00 /0: 2 0", "10T01 /0: 8 0")
 	want(t, rows, Query{Step: Day, From: from, Until: until, ByTime: true, Key: "k"}, "09T00 /0: 5 0", "10T00 /0: 2 0")
-	must(t, Prune(t.Context(), rows, midnight.Add(Hour.Kept()+time.Hour)))
+	require.NoError(t, Prune(t.Context(), rows, midnight.Add(Hour.Kept()+time.Hour)))
 	want(t, rows, Query{Step: Hour, From: from, Until: until}, "01T00 /0: 8 0")
 	want(t, rows, Query{Step: Day, From: from, Until: until}, "01T00 /0: 15 0")
 }
@@ -92,15 +86,15 @@ func TestSizeSnapshotAppliesUntilTheNext(t *testing.T) {
 	rows := metatest.NewRows()
 	many := make([]Line, pageLines+1)
 	many[pageLines] = Line{Bucket: docs, StoredBytes: 1000}
-	must(t, WriteStored(t.Context(), rows, midnight, many))
-	must(t, WriteStored(t.Context(), rows, midnight.Add(time.Minute), []Line{{Bucket: photos, StoredBytes: 5}, {Bucket: docs, StoredBytes: 2}}))
-	must(t, WriteStored(t.Context(), rows, midnight.Add(3*day), []Line{{Bucket: photos, StoredBytes: 9}}))
+	require.NoError(t, WriteStored(t.Context(), rows, midnight, many))
+	require.NoError(t, WriteStored(t.Context(), rows, midnight.Add(time.Minute), []Line{{Bucket: photos, StoredBytes: 5}, {Bucket: docs, StoredBytes: 2}}))
+	require.NoError(t, WriteStored(t.Context(), rows, midnight.Add(3*day), []Line{{Bucket: photos, StoredBytes: 9}}))
 	q := Query{Step: Day, From: midnight.Add(day), Until: midnight.Add(5 * day), ByTime: true}
 	want(t, rows, q, "11T00 /0: 0 7", "12T00 /0: 0 7", "13T00 /0: 0 9", "14T00 /0: 0 9")
 	q.ByTime, q.ByBucket, q.Now = false, true, []Line{{Bucket: docs, StoredBytes: 1}}
 	want(t, rows, q, "01T00 /2: 0 1")
 	later := midnight.Add(1000 * day)
-	must(t, Prune(t.Context(), rows, later))
+	require.NoError(t, Prune(t.Context(), rows, later))
 	want(t, rows, Query{Step: Day, From: midnight, Until: midnight.Add(day)})
 	want(t, rows, Query{Step: Day, From: later, Until: later.Add(day)}, "01T00 /0: 0 9")
 }
@@ -112,7 +106,7 @@ func TestTooManyKeysAreCountedTogether(t *testing.T) {
 		for i := range maxLines + 10 {
 			m.Count(midnight, Line{Key: fmt.Sprint(round, i), Requests: 1})
 		}
-		must(t, m.Flush(t.Context(), midnight))
+		require.NoError(t, m.Flush(t.Context(), midnight))
 	}
 	if n := len(m.periods[period{Day, midnight.Unix()}].lines); n > maxLines+1 {
 		t.Errorf("%d lines", n)

@@ -13,29 +13,24 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // put writes a certificate for name, and pretends it is of time at.
 func put(t *testing.T, f Files, name string, at time.Time) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	check(t, err)
+	require.NoError(t, err)
 	c := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
-	check(t, err)
+	require.NoError(t, err)
 	pkcs8, err := x509.MarshalPKCS8PrivateKey(key)
-	check(t, err)
-	check(t, os.WriteFile(f.Cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-	check(t, os.WriteFile(f.Key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(f.Cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+	require.NoError(t, os.WriteFile(f.Key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), 0o600))
 	for _, file := range []string{f.Cert, f.Key} {
-		check(t, os.Chtimes(file, at, at))
-	}
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+		require.NoError(t, os.Chtimes(file, at, at))
 	}
 }
 
@@ -45,13 +40,13 @@ func TestReplacedFilesAreTakenUp(t *testing.T) {
 	began := time.Now()
 	put(t, f, "old", began)
 	pair, err := f.load()
-	check(t, err)
+	require.NoError(t, err)
 	name := func() string {
 		pair.mu.Lock()
 		pair.looked = time.Time{} // as if the last look were long ago
 		pair.mu.Unlock()
 		c, err := pair.get(nil)
-		check(t, err)
+		require.NoError(t, err)
 		return c.Leaf.Subject.CommonName
 	}
 	if got := name(); got != "old" {
@@ -61,7 +56,7 @@ func TestReplacedFilesAreTakenUp(t *testing.T) {
 	if got := name(); got != "new" {
 		t.Errorf("after the files were replaced: %q", got)
 	}
-	check(t, os.WriteFile(f.Key, []byte("half a file"), 0o600))
+	require.NoError(t, os.WriteFile(f.Key, []byte("half a file"), 0o600))
 	if got := name(); got != "new" {
 		t.Errorf("with a damaged key: %q", got)
 	}

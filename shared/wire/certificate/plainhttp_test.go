@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestPlainHTTPGetsAnExplanation(t *testing.T) {
@@ -18,22 +20,22 @@ func TestPlainHTTPGetsAnExplanation(t *testing.T) {
 	f := Files{Cert: filepath.Join(dir, "c"), Key: filepath.Join(dir, "k")}
 	put(t, f, "server", time.Now())
 	conf, err := f.Server()
-	check(t, err)
+	require.NoError(t, err)
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	server := &http.Server{Handler: http.NotFoundHandler(), ErrorLog: log.New(io.Discard, "", 0)}
 	go func() { _ = server.Serve(Listener(l, conf)) }() // ends with ErrServerClosed
 	defer server.Close()
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
 	send := func(method, scheme, authorization string, body []byte) (int, string) {
 		req, err := http.NewRequestWithContext(t.Context(), method, scheme+"://"+l.Addr().String()+"/bucket/key", bytes.NewReader(body))
-		check(t, err)
+		require.NoError(t, err)
 		req.Header.Set("Authorization", authorization)
 		resp, err := client.Do(req)
-		check(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		b, err := io.ReadAll(resp.Body)
-		check(t, err)
+		require.NoError(t, err)
 		return resp.StatusCode, string(b)
 	}
 
@@ -46,7 +48,7 @@ func TestPlainHTTPGetsAnExplanation(t *testing.T) {
 	}
 	status, body := send(http.MethodPut, "http", "AWS4-HMAC-SHA256 Credential=x", make([]byte, 1<<20))
 	var s3Error struct{ Code, Message string }
-	check(t, xml.Unmarshal([]byte(body), &s3Error))
+	require.NoError(t, xml.Unmarshal([]byte(body), &s3Error))
 	if status != http.StatusBadRequest || s3Error.Code != "InvalidRequest" || s3Error.Message != want {
 		t.Errorf("signed PUT: %d %q", status, body)
 	}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
@@ -33,10 +34,10 @@ func hangar(t *testing.T, admin string, want int, args ...string) string {
 func get(t *testing.T, url string) (status int, body string) {
 	t.Helper()
 	resp, err := http.Get(url)
-	must(t, err)
+	require.NoError(t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	must(t, err)
+	require.NoError(t, err)
 	return resp.StatusCode, string(text)
 }
 
@@ -104,10 +105,10 @@ func TestFailedBackup(t *testing.T) {
 	in, disk := newInbox(t), filepath.Join(t.TempDir(), "disk")
 	s := harness.Start(t, in.env...)
 	hangar(t, s.Admin, 0, "backup", disk, "--new")
-	must(t, os.Rename(disk, disk+".unmounted"))
+	require.NoError(t, os.Rename(disk, disk+".unmounted"))
 	hangar(t, s.Admin, 1, "backup", disk)
 	drill{problem: "backup-failed", status: http.StatusOK, repair: func() {
-		must(t, os.Rename(disk+".unmounted", disk))
+		require.NoError(t, os.Rename(disk+".unmounted", disk))
 		hangar(t, s.Admin, 0, "backup", disk)
 	}}.run(in, s.Admin)
 
@@ -129,7 +130,7 @@ func TestFullDisk(t *testing.T) {
 	if err := os.WriteFile(filler, make([]byte, 256<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("filling the disk: %v", err)
 	}
-	drill{problem: "read-only", exit: 1, status: http.StatusOK, repair: func() { must(t, os.Remove(filler)) }}.run(in, s.Admin)
+	drill{problem: "read-only", exit: 1, status: http.StatusOK, repair: func() { require.NoError(t, os.Remove(filler)) }}.run(in, s.Admin)
 }
 
 func TestExpiredCertificate(t *testing.T) {
@@ -163,7 +164,7 @@ func TestLostQuorum(t *testing.T) {
 
 	// While both machines run, only one sends.
 	record := func(result string) {
-		must(t, harness.AdminCall(admin, http.MethodPost, "/v2/RecordBackup", adminv2.BackupReport{Result: result, Destination: "disk"}, nil))
+		require.NoError(t, harness.AdminCall(admin, http.MethodPost, "/v2/RecordBackup", adminv2.BackupReport{Result: result, Destination: "disk"}, nil))
 	}
 	record(adminv2.BackupFailed)
 	in.awaitOnce("Problem: [^;]*backup-failed")
@@ -192,7 +193,7 @@ func TestCommandsWorkOnceS3Answers(t *testing.T) {
 	}
 	harness.Run(t, env, harness.Bin(t, "hangar"), "server", "--data", dir)
 	for ctx := harness.Context(t); ; time.Sleep(time.Millisecond) {
-		must(t, ctx.Err())
+		require.NoError(t, ctx.Err())
 		if resp, err := http.Get("http://" + addrs["S3"]); err == nil {
 			resp.Body.Close()
 			break

@@ -13,13 +13,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
 // startWithDataDisk starts a server that stores its blocks in a directory of their own.
 func startWithDataDisk(t *testing.T, in *inbox) (s *harness.Server, disk string) {
 	disk = filepath.Join(t.TempDir(), "disk")
-	must(t, os.Mkdir(disk, 0o700))
+	require.NoError(t, os.Mkdir(disk, 0o700))
 	return harness.Start(t, append(in.env, "HANGAR_BLOCKS_DATA_DIRS="+disk)...), disk
 }
 
@@ -36,14 +37,14 @@ func randomBody() []byte {
 
 // uploadAndCorrupt stores an object, corrupts its block and lets a scrub find that.
 func uploadAndCorrupt(t *testing.T, s *harness.Server, body []byte) {
-	must(t, upload(t, s, body))
+	require.NoError(t, upload(t, s, body))
 	s.Stop()
 	segments, err := glob.In(s.Dir, "blocks", "segments", "*.seg")
-	must(t, err)
+	require.NoError(t, err)
 	for _, path := range segments {
 		data, err := os.ReadFile(path)
-		must(t, err)
-		must(t, os.WriteFile(path, bytes.ReplaceAll(data, body[:64], make([]byte, 64)), 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, bytes.ReplaceAll(data, body[:64], make([]byte, 64)), 0o600))
 	}
 	s.Restart()
 	hangar(t, s.Admin, 0, "repair", "scrub", "start", "--wait")
@@ -54,20 +55,20 @@ func TestLostData(t *testing.T) {
 	in, body := newInbox(t), randomBody()
 	s := harness.Start(t, in.env...)
 	uploadAndCorrupt(t, s, body)
-	drill{problem: "lost-data", exit: 1, status: http.StatusOK, repair: func() { must(t, upload(t, s, body)) }}.run(in, s.Admin)
+	drill{problem: "lost-data", exit: 1, status: http.StatusOK, repair: func() { require.NoError(t, upload(t, s, body)) }}.run(in, s.Admin)
 }
 
 func TestDataDiskDisappears(t *testing.T) {
 	t.Parallel()
 	in := newInbox(t)
 	s, disk := startWithDataDisk(t, in)
-	must(t, upload(t, s, randomBody()))
-	must(t, os.Rename(disk, disk+".unplugged"))
+	require.NoError(t, upload(t, s, randomBody()))
+	require.NoError(t, os.Rename(disk, disk+".unplugged"))
 	// An idle server lets its disks sleep, and notices the failure at the next write.
 	t.Log("upload without the disk:", upload(t, s, randomBody()))
 	drill{problem: "disk-failing", exit: 1, status: http.StatusOK, repair: func() {
 		s.Stop()
-		must(t, os.Rename(disk+".unplugged", disk))
+		require.NoError(t, os.Rename(disk+".unplugged", disk))
 		s.Restart()
 	}}.run(in, s.Admin)
 }

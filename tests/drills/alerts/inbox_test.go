@@ -29,6 +29,7 @@ import (
 	"github.com/emersion/go-sasl"
 	"github.com/emersion/go-smtp"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 )
 
@@ -69,11 +70,11 @@ func (in *inbox) serveMail(scheme string) string {
 	file := filepath.Join(in.t.TempDir(), "mail.pem")
 	writeCertificate(in.t, file, time.Hour)
 	pair, err := tls.LoadX509KeyPair(file, file)
-	must(in.t, err)
+	require.NoError(in.t, err)
 	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &mailSession{in: in, channel: scheme}, nil }))
 	server.TLSConfig = &tls.Config{Certificates: []tls.Certificate{pair}}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(in.t, err)
+	require.NoError(in.t, err)
 	if scheme == "smtps" {
 		l = tls.NewListener(l, server.TLSConfig)
 	}
@@ -153,24 +154,17 @@ func (in *inbox) awaitOnce(pattern string) {
 // writeCertificate writes a six-day certificate for 127.0.0.1 and its key into one file.
 func writeCertificate(t *testing.T, file string, left time.Duration) {
 	public, private, err := ed25519.GenerateKey(nil)
-	must(t, err)
+	require.NoError(t, err)
 	end := time.Now().Add(left)
 	template := &x509.Certificate{NotBefore: end.Add(-6 * 24 * time.Hour), NotAfter: end, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	must(t, err)
+	require.NoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(private)
-	must(t, err)
-	must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
 }
 
 func poll(t *testing.T, f func() error) {
 	t.Helper()
-	must(t, drills.Poll(3*time.Minute, f))
+	require.NoError(t, drills.Poll(3*time.Minute, f))
 }

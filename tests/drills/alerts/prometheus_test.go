@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -29,7 +30,7 @@ type prometheus struct {
 
 func shipped(t *testing.T, name string) []byte {
 	text, err := os.ReadFile(filepath.Join(harness.Root(t), "deploy", "observability", name))
-	must(t, err)
+	require.NoError(t, err)
 	return text
 }
 
@@ -49,7 +50,7 @@ func scrapeConfig(t *testing.T, addrs map[string][]string) []byte {
 			Rest   map[string]any             `yaml:",inline"`
 		} `yaml:"scrape_configs"`
 	}
-	must(t, yaml.Unmarshal(shipped(t, "prometheus.yml"), &config))
+	require.NoError(t, yaml.Unmarshal(shipped(t, "prometheus.yml"), &config))
 	config.Global["scrape_interval"], config.Global["evaluation_interval"] = "2s", "1s"
 	services := regexp.MustCompile("gateway|admin|meta|blocks|nats")
 	for i := range config.Jobs {
@@ -70,7 +71,7 @@ func scrapeConfig(t *testing.T, addrs map[string][]string) []byte {
 		t.Fatalf("prometheus.yml has no job for %v", addrs)
 	}
 	text, err := yaml.Marshal(config)
-	must(t, err)
+	require.NoError(t, err)
 	return text
 }
 
@@ -82,8 +83,8 @@ func (p *prometheus) scrape(addrs map[string][]string) {
 		rules = regexp.MustCompile(pattern).ReplaceAll(rules, []byte(short))
 	}
 	dir, listen := t.TempDir(), harness.FreeAddr(t)
-	must(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), scrapeConfig(t, addrs), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), scrapeConfig(t, addrs), 0o600))
 	cmd := exec.Command(harness.Program(t, "prometheus"), "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address="+listen)
 	cmd.Dir = dir // the path of the rules is a glob pattern, and dir contains brackets
 	p.url = "http://" + listen

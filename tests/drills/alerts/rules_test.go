@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/acmecert/acmetest"
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/tests/harness"
@@ -110,7 +111,7 @@ func revokeKeyWithoutQuorum(t *testing.T, p *prometheus) {
 	c := p.cluster()
 	c.Signal("meta-2", syscall.SIGSTOP)
 	c.Signal("meta-3", syscall.SIGSTOP)
-	must(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/DeleteKey?id="+harness.AccessKey, nil, nil))
+	require.NoError(t, harness.AdminCall(c.Admin, http.MethodPost, "/v2/DeleteKey?id="+harness.AccessKey, nil, nil))
 	p.fires()
 	c.Signal("meta-2", syscall.SIGCONT)
 	c.Signal("meta-3", syscall.SIGCONT)
@@ -137,30 +138,30 @@ func unmountBackupDisk(t *testing.T, p *prometheus) {
 	disk := filepath.Join(t.TempDir(), "disk")
 	s := p.server()
 	hangar(t, s.Admin, 0, "backup", disk, "--new")
-	must(t, os.Rename(disk, disk+".unmounted"))
+	require.NoError(t, os.Rename(disk, disk+".unmounted"))
 	hangar(t, s.Admin, 1, "backup", disk)
 	p.fires()
-	must(t, os.Rename(disk+".unmounted", disk))
+	require.NoError(t, os.Rename(disk+".unmounted", disk))
 	hangar(t, s.Admin, 0, "backup", disk)
 }
 
 func unplugDataDisk(t *testing.T, p *prometheus) {
 	disk := t.TempDir()
 	s := p.server("HANGAR_BLOCKS_DATA_DIRS=" + disk)
-	must(t, upload(t, s, randomBody()))
-	must(t, os.Rename(disk, disk+".unplugged"))
+	require.NoError(t, upload(t, s, randomBody()))
+	require.NoError(t, os.Rename(disk, disk+".unplugged"))
 	t.Log("upload without the disk:", upload(t, s, randomBody()))
 	p.fires()
 	s.Stop()
-	must(t, os.Rename(disk+".unplugged", disk))
+	require.NoError(t, os.Rename(disk+".unplugged", disk))
 	s.Restart()
 }
 
 func reserveWholeDisk(t *testing.T, p *prometheus) {
 	free, err := freespace.Ask(t.TempDir())
-	must(t, err)
+	require.NoError(t, err)
 	size, err := freespace.Size(t.TempDir())
-	must(t, err)
+	require.NoError(t, err)
 	if free < size/10 {
 		t.Fatal("the alert cannot clear, because the disk of TMPDIR is more than 90 % full")
 	}
@@ -174,7 +175,7 @@ func corruptOnlyReplica(t *testing.T, p *prometheus) {
 	s, body := p.server(), randomBody()
 	uploadAndCorrupt(t, s, body)
 	p.fires()
-	must(t, upload(t, s, body))
+	require.NoError(t, upload(t, s, body))
 }
 
 // replicate replicates the bucket of one server to that of another.
@@ -187,7 +188,7 @@ func stopReplicationTarget(t *testing.T, p *prometheus) {
 	s, target := p.server(), harness.Start(t)
 	replicate(t, s, target)
 	target.Stop()
-	must(t, upload(t, s, randomBody()))
+	require.NoError(t, upload(t, s, randomBody()))
 	p.fires()
 	target.Restart()
 }
@@ -196,12 +197,12 @@ func replicateOverForeignCopy(t *testing.T, p *prometheus) {
 	s, other, target := p.server(), harness.Start(t), harness.Start(t)
 	replicate(t, s, target)
 	replicate(t, other, target)
-	must(t, upload(t, other, randomBody()))
+	require.NoError(t, upload(t, other, randomBody()))
 	poll(t, func() error {
 		_, err := harness.SDK(target.S3).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: new(harness.Bucket), Key: new("photo")})
 		return err
 	})
-	must(t, upload(t, s, randomBody()))
+	require.NoError(t, upload(t, s, randomBody()))
 	p.fires()
 	hangar(t, s.Admin, 0, "replicate", "compare", harness.Bucket, "--force")
 }
@@ -221,7 +222,7 @@ func notifyingServer(t *testing.T, p *prometheus, refusing *atomic.Bool) (s *har
 			{QueueArn: new("arn:hangar:sqs::orders:webhook"), Events: []types.Event{types.EventS3ObjectCreated}},
 		}},
 	})
-	must(t, err)
+	require.NoError(t, err)
 	return s, setting
 }
 
@@ -229,7 +230,7 @@ func refuseEvents(t *testing.T, p *prometheus) {
 	var refusing atomic.Bool
 	s, _ := notifyingServer(t, p, &refusing)
 	refusing.Store(true)
-	must(t, upload(t, s, randomBody()))
+	require.NoError(t, upload(t, s, randomBody()))
 	p.fires()
 	refusing.Store(false)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -42,9 +43,9 @@ func TestDisksMoveToAnotherComputer(t *testing.T) {
 	old, moved := directories(t, 3), directories(t, 3)
 	m := start(t, setting(old))
 	m.write()
-	must(t, m.facts.CreateBucket(t.Context(), m.client(), "last-change"))
+	require.NoError(t, m.facts.CreateBucket(t.Context(), m.client(), "last-change"))
 	m.Kill()
-	must(t, os.RemoveAll(m.Dir))
+	require.NoError(t, os.RemoveAll(m.Dir))
 	drills.CopyFolder(t, old[2], moved[0])
 	m.Env = append(m.Env, setting(moved))
 	m.refusesToStart("only 1 of the store's 3 disks")
@@ -52,7 +53,7 @@ func TestDisksMoveToAnotherComputer(t *testing.T) {
 	drills.CopyFolder(t, old[1], moved[2])
 	m.Restart()
 	m.write()
-	must(t, m.facts.Check(t.Context(), m.client()))
+	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 	checkEmpty(t, moved[1])
 	m.hangar("disk", "replace", moved[1])
 	m.checkWithoutEach(moved)
@@ -70,19 +71,19 @@ func TestMirrorContinuesOnOneDisk(t *testing.T) {
 	m.hangar("disk", "remove", "--yes", paths[0])
 	m.refuses("is the last disk", "disk", "remove", "--yes", paths[1])
 	for key := range m.facts.Objects {
-		must(t, m.facts.Delete(t.Context(), m.client(), key))
+		require.NoError(t, m.facts.Delete(t.Context(), m.client(), key))
 	}
 	m.write()
 
 	m.Kill()
 	plug() // with the deleted objects and an old control state
-	must(t, os.RemoveAll(m.Dir))
+	require.NoError(t, os.RemoveAll(m.Dir))
 	m.Restart()
 	m.check()
 	m.hangar("disk", "add", paths[0])
 	unplug(t, paths[1])
 	m.hangar("disk", "remove", "--yes", paths[1])
-	must(t, m.facts.Check(t.Context(), m.client()))
+	require.NoError(t, m.facts.Check(t.Context(), m.client()))
 }
 
 func TestSingleServerBecomesRedundant(t *testing.T) {
@@ -102,7 +103,7 @@ func TestSingleServerBecomesRedundant(t *testing.T) {
 			m.underLoad(false, func() { m.hangar("disk", "copies", "2") })
 			if !stays {
 				m.Kill()
-				must(t, os.RemoveAll(m.Dir))
+				require.NoError(t, os.RemoveAll(m.Dir))
 				m.Restart()
 			}
 			m.checkWithoutEach(paths)
@@ -164,7 +165,7 @@ func TestCorruptionIsRepaired(t *testing.T) {
 			})
 		},
 		"control state": func(t *testing.T, m *machine, disk string) {
-			must(t, os.RemoveAll(m.Dir))
+			require.NoError(t, os.RemoveAll(m.Dir))
 			drills.Rewrite(t, filepath.Join(disk, "control.export"), func(b []byte) []byte { return b[:len(b)/2] })
 		},
 		"block index":    func(t *testing.T, _ *machine, disk string) { drills.Remove(t, disk, "blocks/index") },
@@ -205,14 +206,14 @@ func TestAnotherMachineJoins(t *testing.T) {
 	m.hangar("layout", "watch")
 
 	m.Kill() // the machine keeps its identity without its system disk
-	must(t, os.RemoveAll(m.Dir))
+	require.NoError(t, os.RemoveAll(m.Dir))
 	m.Restart()
-	must(t, drills.Poll(time.Minute, func() error { _, err := m.try("health", "--strict"); return err }))
+	require.NoError(t, drills.Poll(time.Minute, func() error { _, err := m.try("health", "--strict"); return err }))
 	m.underLoad(false, func() {
 		unplug(t, paths[0])
 		m.hangar("disk", "replace", paths[0])
 	})
-	must(t, errors.Join(m.facts.Check(t.Context(), harness.SDK("http://"+s3)), m.facts.Check(t.Context(), m.client())))
+	require.NoError(t, errors.Join(m.facts.Check(t.Context(), harness.SDK("http://"+s3)), m.facts.Check(t.Context(), m.client())))
 }
 
 func TestSixtyFourDisks(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -26,18 +27,11 @@ type machine struct {
 	rounds atomic.Int64
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func directories(t *testing.T, n int) (paths []string) {
 	root := t.TempDir()
 	for i := range n {
 		paths = append(paths, filepath.Join(root, fmt.Sprint("disk ", i)))
-		must(t, os.Mkdir(paths[i], 0o700))
+		require.NoError(t, os.Mkdir(paths[i], 0o700))
 	}
 	return paths
 }
@@ -91,7 +85,7 @@ func (m *machine) round() error {
 func (m *machine) write() {
 	m.t.Helper()
 	for range 17 {
-		must(m.t, m.round())
+		require.NoError(m.t, m.round())
 	}
 }
 
@@ -121,7 +115,7 @@ func (m *machine) underLoad(mayFail bool, drill func()) {
 func (m *machine) awaitRounds() {
 	m.t.Helper()
 	want := m.rounds.Load() + 17
-	must(m.t, drills.Poll(2*time.Minute, func() error {
+	require.NoError(m.t, drills.Poll(2*time.Minute, func() error {
 		if m.rounds.Load() < want {
 			return errors.New("the client makes no progress")
 		}
@@ -132,10 +126,10 @@ func (m *machine) awaitRounds() {
 func (m *machine) check() {
 	m.t.Helper()
 	ctx := harness.Context(m.t)
-	must(m.t, m.facts.CheckObjects(ctx, m.client()))
+	require.NoError(m.t, m.facts.CheckObjects(ctx, m.client()))
 	for _, name := range m.facts.Buckets {
 		_, err := m.client().HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &name})
-		must(m.t, err)
+		require.NoError(m.t, err)
 	}
 }
 
@@ -162,7 +156,7 @@ func (m *machine) refuses(reason string, args ...string) {
 
 func (m *machine) awaitStatus(text string) {
 	m.t.Helper()
-	must(m.t, drills.Poll(2*time.Minute, func() error {
+	require.NoError(m.t, drills.Poll(2*time.Minute, func() error {
 		if out, err := m.try("status"); !strings.Contains(out, text) {
 			return errors.Join(fmt.Errorf("the status lacks %q:\n%s", text, out), err)
 		}
@@ -173,7 +167,7 @@ func (m *machine) awaitStatus(text string) {
 // awaitRedundant waits until the server says that another disk may fail.
 func (m *machine) awaitRedundant() {
 	m.t.Helper()
-	must(m.t, drills.Poll(2*time.Minute, func() error { return drills.DisksRedundant(m.Admin) }))
+	require.NoError(m.t, drills.Poll(2*time.Minute, func() error { return drills.DisksRedundant(m.Admin) }))
 }
 
 func checkEmpty(t *testing.T, dir string) {
@@ -185,9 +179,9 @@ func checkEmpty(t *testing.T, dir string) {
 
 // unplug leaves an empty directory in place of a disk, and returns the function that undoes this.
 func unplug(t *testing.T, path string) (plug func()) {
-	must(t, errors.Join(os.Rename(path, path+" unplugged"), os.Mkdir(path, 0o700)))
+	require.NoError(t, errors.Join(os.Rename(path, path+" unplugged"), os.Mkdir(path, 0o700)))
 	return func() {
 		checkEmpty(t, path)
-		must(t, errors.Join(os.Remove(path), os.Rename(path+" unplugged", path)))
+		require.NoError(t, errors.Join(os.Remove(path), os.Rename(path+" unplugged", path)))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -62,7 +63,7 @@ func TestAnyMachineMayFailAfterApply(t *testing.T) {
 		t.Fatalf("hangar layout apply --wait:\n%s", said)
 	}
 	attic.powerOff()
-	must(t, os.RemoveAll(attic.dir))
+	require.NoError(t, os.RemoveAll(attic.dir))
 	s.write(parents)
 	s.verify("the first machine is destroyed", office)
 	s.replace(attic, "cellar")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
@@ -158,7 +159,7 @@ func (s *store) droppedTombstones() (all int) {
 	s.t.Helper()
 	for _, m := range s.machines {
 		n, err := drills.DroppedTombstones(s.t.Context(), m.httpClient(), opsAddr)
-		must(s.t, err)
+		require.NoError(s.t, err)
 		all += n
 	}
 	return all

@@ -12,6 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 )
 
@@ -92,6 +93,6 @@ func (s *store) firstWrites(on []*machine) (object, bucket time.Duration) {
 		writing.Go(func() { measure(m, &bucket, new(drills.Facts).CreateBucket) })
 	}
 	writing.Wait()
-	must(s.t, failed)
+	require.NoError(s.t, failed)
 	return object, bucket
 }

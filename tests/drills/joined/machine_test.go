@@ -179,10 +179,3 @@ func poll(t testing.TB, what string, ask func() error) {
 		t.Fatalf("%s: %v", what, err)
 	}
 }
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

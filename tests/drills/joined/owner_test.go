@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -35,7 +36,7 @@ func TestOwnerFollowsAdvice(t *testing.T) {
 	if text := os.Getenv("HANGAR_SEED"); text != "" {
 		var err error
 		seed, err = strconv.ParseUint(text, 10, 64)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	t.Logf("HANGAR_SEED=%d", seed)
 	o := &owner{store: newStore(t, "attic", "parents"), rng: rand.New(rand.NewPCG(seed, 0)), snapshots: map[*machine]string{}}
@@ -71,7 +72,7 @@ func (o *owner) other(than *machine) *machine {
 
 func (o *owner) copies() int {
 	var l adminv2.ClusterLayout
-	must(o.t, o.machines[0].decode(&l, "layout", "show"))
+	require.NoError(o.t, o.machines[0].decode(&l, "layout", "show"))
 	return l.Parameters.Copies
 }
 

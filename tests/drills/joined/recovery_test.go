@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -59,7 +60,7 @@ func TestFolderOfAnotherStore(t *testing.T) {
 	stranger.run.Stop()
 	swap := func(folder string) {
 		a, b, aside := filepath.Join(m.dir, folder), filepath.Join(stranger.dir, folder), filepath.Join(t.TempDir(), folder)
-		must(t, errors.Join(os.Rename(a, aside), os.Rename(b, a), os.Rename(aside, b)))
+		require.NoError(t, errors.Join(os.Rename(a, aside), os.Rename(b, a), os.Rename(aside, b)))
 	}
 	for _, folder := range []string{"meta", "blocks"} {
 		swap(folder)
@@ -93,7 +94,7 @@ func TestTwoOldSnapshots(t *testing.T) {
 	for m := range snapshots {
 		m.awaitRefusal("docs/operations/recovery.md")
 	}
-	must(t, os.WriteFile(filepath.Join(newer.dir, "meta", "rows", "age"), []byte("restored\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(newer.dir, "meta", "rows", "age"), []byte("restored\n"), 0o600))
 	newer.start()
 	older.start()
 	s.awaitHealthy()

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
@@ -149,7 +150,7 @@ func (s *store) write(at *machine) {
 		at.must("key", "delete", s.keys[len(s.keys)-1].AccessKeyID, "--yes")
 	}
 	var k key
-	must(s.t, at.decode(&k, "key", "create", bucket))
+	require.NoError(s.t, at.decode(&k, "key", "create", bucket))
 	at.must("bucket", "allow", harness.Bucket, k.AccessKeyID, "--read")
 	s.keys = append(s.keys, k)
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
@@ -98,19 +99,12 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		},
 	}
 	for i := range s.use {
-		s.must(os.Mkdir(s.path(i), 0o700))
+		require.NoError(s.t, os.Mkdir(s.path(i), 0o700))
 	}
 	s.pass(time.Hour)
-	s.must(s.open())
+	require.NoError(s.t, s.open())
 	t.Cleanup(func() { s.close() })
 	return s
-}
-
-func (s *simulation) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 func (s *simulation) path(disk int) string { return filepath.Join(s.disks, string(rune('a'+disk))) }
@@ -127,7 +121,7 @@ func (s *simulation) open() error {
 	}
 	var err error
 	s.opts.Directories, err = volume.Parse(strings.Join(config, ","))
-	s.must(err)
+	require.NoError(s.t, err)
 	st, err := Open(s.dir, s.idx, s.opts)
 	if err != nil {
 		return err
@@ -137,7 +131,7 @@ func (s *simulation) open() error {
 	go func() { done <- st.committer.Run(ctx) }()
 	s.Store, s.close = st, sync.OnceFunc(func() {
 		cancel()
-		s.must(errors.Join(<-done, st.Close()))
+		require.NoError(s.t, errors.Join(<-done, st.Close()))
 	})
 	if !s.idx.distrusted {
 		return nil
@@ -177,12 +171,12 @@ func (s *simulation) boot() {
 	if s.rnd.IntN(3) == 0 {
 		s.disk.failAfter(s.rnd.IntN(12), errHalted)
 		if err := s.open(); !s.disk.halted {
-			s.must(err)
+			require.NoError(s.t, err)
 		}
 		s.stop(true)
 	}
 	s.disk.failAfter(0, nil)
-	s.must(s.open())
+	require.NoError(s.t, s.open())
 }
 
 func (s *simulation) reboot(powerLoss bool) {
@@ -207,7 +201,7 @@ func (s *simulation) step() {
 	err := operations[i]()
 	s.t.Logf("operation %d with fault %v: %v", i, failure, err)
 	if failure == nil {
-		s.must(err)
+		require.NoError(s.t, err)
 	}
 	if s.disk.halted || errors.Is(failure, errHalted) {
 		s.reboot(s.rnd.IntN(4) > 0)
@@ -252,7 +246,7 @@ func (s *simulation) mustRead(want blockapi.Block) {
 
 func (s *simulation) isListed(h object.Hash, owner blockapi.Owner) bool {
 	known, err := s.Describe(h, 1000)
-	s.must(err)
+	require.NoError(s.t, err)
 	return slices.Contains(s.missing(s.t), h) && slices.Contains(known.Owners, owner)
 }
 
@@ -381,7 +375,7 @@ func (s *simulation) compact() error {
 // locate returns where a block is stored. The path is empty if the file is not in use.
 func (s *simulation) locate(h object.Hash) (path string, at segment.Location) {
 	known, _, err := s.find(h)
-	s.must(err)
+	require.NoError(s.t, err)
 	for _, d := range s.log.Statuses() {
 		if d.Slot == volume.SlotOf(known.Segment) && s.log.Has(known.Segment) {
 			path = segment.Path(volume.SegmentsOf(d.Path), known.Segment)
@@ -417,12 +411,12 @@ func (s *simulation) takeAway(path string) {
 		}
 	}
 	s.stop(true)
-	s.must(os.Rename(path, filepath.Join(s.disks, "unplugged")))
+	require.NoError(s.t, os.Rename(path, filepath.Join(s.disks, "unplugged")))
 }
 
 func (s *simulation) bringBack(path string) {
 	s.stop(true)
-	s.must(os.Rename(filepath.Join(s.disks, "unplugged"), path))
+	require.NoError(s.t, os.Rename(filepath.Join(s.disks, "unplugged"), path))
 	clear(s.absent)
 }
 
@@ -452,10 +446,10 @@ func (s *simulation) misplaceFile() {
 	s.takeAway(path)
 	s.boot()
 	s.check()
-	s.must(s.compact())
+	require.NoError(s.t, s.compact())
 	s.bringBack(path)
 	s.boot()
-	s.must(s.compact())
+	require.NoError(s.t, s.compact())
 	s.check()
 }
 
@@ -465,9 +459,9 @@ func (s *simulation) removeOpenFiles() {
 	if runtime.GOOS == "windows" || s.directory(s.t, "a").UsedBytes == 0 { // Windows keeps a directory with open files
 		return
 	}
-	s.must(os.RemoveAll(dir))
+	require.NoError(s.t, os.RemoveAll(dir))
 	s.disk.dirs[dir] = &simDir{}
-	s.must(s.log.Rescue())
+	require.NoError(s.t, s.log.Rescue())
 }
 
 func (s *simulation) toggleDrain() {

@@ -16,6 +16,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 )
 
@@ -58,7 +59,7 @@ func TestErrorsHideClientKeys(t *testing.T) {
 	sigv4.Signer{KeyID: wrong.ID, Secret: wrong.Secret, Region: "us-east-1", Service: "s3"}.Presign(&link, time.Minute, time.Now())
 	for name, a := range map[string]*answer{
 		"signed": e.request(wrong, "GET", "/photos/k", nil, key...),
-		"a link": e.send(must[*http.Request](t)(http.NewRequest(http.MethodGet, "http://"+e.addr+link.RawPath+"?"+link.RawQuery, nil))),
+		"a link": e.send(require.Value(http.NewRequest(http.MethodGet, "http://"+e.addr+link.RawPath+"?"+link.RawQuery, nil))(t)),
 	} {
 		a.want(t, name, 403, "SignatureDoesNotMatch")
 		for _, secret := range []string{key[3][:20], key[9][:20], fmt.Sprintf("% x", key[3][:20]), fmt.Sprintf("% x", key[9][:20])} {

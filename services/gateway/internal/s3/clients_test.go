@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/policy"
@@ -172,9 +173,9 @@ func TestCompleteMultipartUploadRootElements(t *testing.T) {
 	e := start(t, setup{})
 	c := e.client(owner)
 	for root, status := range map[string]int{"CompleteMultipartUpload": http.StatusOK, "MultipartUpload": http.StatusOK, "Upload": http.StatusBadRequest} {
-		up := must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: aws.String(root)}))
-		part := must[*sdk.UploadPartOutput](t)(c.UploadPart(ctx, &sdk.UploadPartInput{
-			Bucket: aws.String(bucket), Key: aws.String(root), UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("x")}))
+		up := require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: aws.String(root)}))(t)
+		part := require.Value(c.UploadPart(ctx, &sdk.UploadPartInput{
+			Bucket: aws.String(bucket), Key: aws.String(root), UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("x")}))(t)
 		body := "<" + root + "><Part><PartNumber>1</PartNumber><ETag>" + *part.ETag + "</ETag></Part></" + root + ">"
 		if a := e.request(owner, "POST", "/photos/"+root+"?uploadId="+*up.UploadId, []byte(body)); a.StatusCode != status {
 			t.Errorf("%s: %d %s", root, a.StatusCode, a.body)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -74,7 +75,7 @@ func writeByArchive(e *edge, key string, outside, inside []string) *answer {
 	if err := w.WriteHeader(&h); err != nil {
 		e.t.Fatal(err)
 	}
-	must[int](e.t)(w.Write([]byte("v")))
+	require.Value(w.Write([]byte("v")))(e.t)
 	if err := w.Close(); err != nil {
 		e.t.Fatal(err)
 	}

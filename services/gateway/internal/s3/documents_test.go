@@ -11,6 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // TestUnconfiguredBucket reads the configurations that Terraform and test suites read
@@ -91,7 +93,7 @@ func TestEachObjectIsItsOnlyVersion(t *testing.T) {
 	got := ""
 	p := sdk.NewListObjectVersionsPaginator(c, in)
 	for p.HasMorePages() {
-		page := must[*sdk.ListObjectVersionsOutput](t)(p.NextPage(ctx))
+		page := require.Value(p.NextPage(ctx))(t)
 		for _, v := range page.Versions {
 			got += fmt.Sprintf("%s %s %v %s;", *v.Key, *v.VersionId, *v.IsLatest, *v.Owner.ID)
 		}
@@ -104,22 +106,22 @@ func TestEachObjectIsItsOnlyVersion(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	in.KeyMarker, in.MaxKeys = aws.String("b/1"), nil
-	if l := must[*sdk.ListObjectVersionsOutput](t)(c.ListObjectVersions(ctx, in)); len(l.Versions) != 1 || len(l.CommonPrefixes) != 0 {
+	if l := require.Value(c.ListObjectVersions(ctx, in))(t); len(l.Versions) != 1 || len(l.CommonPrefixes) != 0 {
 		t.Errorf("after b/1: %+v", l)
 	}
 	e.request(owner, "GET", "/photos?versions&version-id-marker=null", nil).want(t, "no key marker", 400, "InvalidArgument")
 	e.request(owner, "GET", "/photos?versions&key-marker=a&version-id-marker=x", nil).want(t, "no such version", 400, "InvalidArgument")
 
-	all := must[*sdk.ListObjectVersionsOutput](t)(c.ListObjectVersions(ctx, &sdk.ListObjectVersionsInput{Bucket: aws.String(bucket)}))
+	all := require.Value(c.ListObjectVersions(ctx, &sdk.ListObjectVersionsInput{Bucket: aws.String(bucket)}))(t)
 	var ids []types.ObjectIdentifier
 	for _, v := range append(all.Versions, all.Versions[0]) { // S3 reports a duplicate entry only once
 		ids = append(ids, types.ObjectIdentifier{Key: v.Key, VersionId: v.VersionId})
 	}
-	out := must[*sdk.DeleteObjectsOutput](t)(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: ids}}))
+	out := require.Value(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: ids}}))(t)
 	if len(out.Deleted) != 4 || len(out.Errors) != 0 || *out.Deleted[0].VersionId != "null" {
 		t.Errorf("deleted %+v, errors %+v", out.Deleted, out.Errors)
 	}
-	must[*sdk.DeleteBucketOutput](t)(c.DeleteBucket(ctx, &sdk.DeleteBucketInput{Bucket: aws.String(bucket)}))
+	require.Value(c.DeleteBucket(ctx, &sdk.DeleteBucketInput{Bucket: aws.String(bucket)}))(t)
 }
 
 // TestHandwrittenDocuments checks that XML bodies are accepted with byte order marks, other
@@ -172,10 +174,10 @@ func TestPagesOfUploads(t *testing.T) {
 	e := start(t, setup{})
 	c := e.client(owner)
 	for _, key := range []string{"a", "b/1", "c"} {
-		must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: &key}))
+		require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: &key}))(t)
 	}
 	in := &sdk.ListMultipartUploadsInput{Bucket: aws.String(bucket)}
-	all := must[*sdk.ListMultipartUploadsOutput](t)(c.ListMultipartUploads(ctx, in))
+	all := require.Value(c.ListMultipartUploads(ctx, in))(t)
 	if len(all.Uploads) != 3 || *all.NextKeyMarker != "c" || *all.NextUploadIdMarker != *all.Uploads[2].UploadId || *all.IsTruncated || all.Prefix != nil {
 		t.Errorf("all: %+v", all)
 	}
@@ -183,12 +185,12 @@ func TestPagesOfUploads(t *testing.T) {
 		t.Errorf("people: %+v %+v", u.Owner, u.Initiator)
 	}
 	in.KeyMarker, in.Delimiter = aws.String("b/1"), aws.String("/")
-	rest := must[*sdk.ListMultipartUploadsOutput](t)(c.ListMultipartUploads(ctx, in))
+	rest := require.Value(c.ListMultipartUploads(ctx, in))(t)
 	if len(rest.Uploads) != 1 || len(rest.CommonPrefixes) != 0 {
 		t.Errorf("after b/1: %+v", rest)
 	}
 	in.KeyMarker = aws.String("c")
-	if none := must[*sdk.ListMultipartUploadsOutput](t)(c.ListMultipartUploads(ctx, in)); len(none.Uploads) != 0 || *none.NextKeyMarker != "" || *none.NextUploadIdMarker != "" {
+	if none := require.Value(c.ListMultipartUploads(ctx, in))(t); len(none.Uploads) != 0 || *none.NextKeyMarker != "" || *none.NextUploadIdMarker != "" {
 		t.Errorf("after the last: %+v", none)
 	}
 	e.request(owner, "GET", "/photos?uploads&key-marker=c&upload-id-marker=x", nil).want(t, "no upload", 400, "InvalidArgument")

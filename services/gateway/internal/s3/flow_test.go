@@ -14,6 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 var ctx = context.Background()
@@ -83,16 +85,16 @@ func TestKeysSurviveAsTheyAre(t *testing.T) {
 func TestUploadOfAKeyThatXMLCannotHold(t *testing.T) {
 	c := start(t, setup{}).client(owner)
 	key := aws.String("control\x01 \uffff\t")
-	up := must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: key}))
-	p := must[*sdk.UploadPartOutput](t)(c.UploadPart(ctx, &sdk.UploadPartInput{
-		Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("content")}))
-	parts := must[*sdk.ListPartsOutput](t)(c.ListParts(ctx, &sdk.ListPartsInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId}))
+	up := require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: key}))(t)
+	p := require.Value(c.UploadPart(ctx, &sdk.UploadPartInput{
+		Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("content")}))(t)
+	parts := require.Value(c.ListParts(ctx, &sdk.ListPartsInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId}))(t)
 	if len(parts.Parts) != 1 || *parts.Parts[0].ETag != *p.ETag {
 		t.Errorf("parts %+v", parts.Parts)
 	}
-	must[*sdk.CompleteMultipartUploadOutput](t)(c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{
+	require.Value(c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{
 		Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId,
-		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: p.ETag}}}}))
+		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(1), ETag: p.ETag}}}}))(t)
 	if body, _ := content(t, c, &sdk.GetObjectInput{Key: key}); body != "content" {
 		t.Errorf("got %q", body)
 	}
@@ -109,7 +111,7 @@ func TestPutGetHeadDelete(t *testing.T) {
 		ContentLanguage: aws.String("de"), Metadata: map[string]string{"Plain": "value", "umlaut": "=?UTF-8?Q?gr=C3=BC=C3=9Fe?="},
 		StorageClass: types.StorageClassStandardIa, ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
 	}
-	out := must[*sdk.PutObjectOutput](t)(c.PutObject(ctx, in))
+	out := require.Value(c.PutObject(ctx, in))(t)
 	const etag = `"5eb63bbbe01eeed093cb22bb8f5acdc3"`
 	if *out.ETag != etag || aws.ToString(out.ChecksumSHA256) != "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek=" {
 		t.Errorf("put answered %v, %v", *out.ETag, aws.ToString(out.ChecksumSHA256))
@@ -126,17 +128,17 @@ func TestPutGetHeadDelete(t *testing.T) {
 	if aws.ToString(got.ChecksumSHA256) == "" || got.ChecksumType != types.ChecksumTypeFullObject {
 		t.Errorf("checksum %v %v", got.ChecksumSHA256, got.ChecksumType)
 	}
-	head := must[*sdk.HeadObjectOutput](t)(c.HeadObject(ctx, &sdk.HeadObjectInput{Bucket: aws.String(bucket), Key: &key}))
+	head := require.Value(c.HeadObject(ctx, &sdk.HeadObjectInput{Bucket: aws.String(bucket), Key: &key}))(t)
 	if *head.ContentLength != 11 || head.ChecksumSHA256 != nil || head.LastModified.IsZero() {
 		t.Errorf("head %+v", head)
 	}
-	attrs := must[*sdk.GetObjectAttributesOutput](t)(c.GetObjectAttributes(ctx, &sdk.GetObjectAttributesInput{
-		Bucket: aws.String(bucket), Key: &key, ObjectAttributes: []types.ObjectAttributes{"ETag", "ObjectSize", "Checksum", "StorageClass"}}))
+	attrs := require.Value(c.GetObjectAttributes(ctx, &sdk.GetObjectAttributesInput{
+		Bucket: aws.String(bucket), Key: &key, ObjectAttributes: []types.ObjectAttributes{"ETag", "ObjectSize", "Checksum", "StorageClass"}}))(t)
 	if *attrs.ETag != strings.Trim(etag, `"`) || *attrs.ObjectSize != 11 || attrs.Checksum.ChecksumSHA256 == nil {
 		t.Errorf("attributes %+v", attrs)
 	}
-	must[*sdk.DeleteObjectOutput](t)(c.DeleteObject(ctx, &sdk.DeleteObjectInput{Bucket: aws.String(bucket), Key: &key}))
-	must[*sdk.DeleteObjectOutput](t)(c.DeleteObject(ctx, &sdk.DeleteObjectInput{Bucket: aws.String(bucket), Key: &key}))
+	require.Value(c.DeleteObject(ctx, &sdk.DeleteObjectInput{Bucket: aws.String(bucket), Key: &key}))(t)
+	require.Value(c.DeleteObject(ctx, &sdk.DeleteObjectInput{Bucket: aws.String(bucket), Key: &key}))(t)
 	_, err := c.GetObject(ctx, &sdk.GetObjectInput{Bucket: aws.String(bucket), Key: &key})
 	wantCode(t, err, "NoSuchKey")
 	_, err = c.HeadObject(ctx, &sdk.HeadObjectInput{Bucket: aws.String(bucket), Key: &key})
@@ -148,7 +150,7 @@ func TestLargeObjectsStream(t *testing.T) {
 	c := e.client(owner)
 	body := bytes.Repeat([]byte("0123456789abcdef"), 700_000)
 	key := "large"
-	must[*sdk.PutObjectOutput](t)(c.PutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: &key, Body: bytes.NewReader(body)}))
+	require.Value(c.PutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: &key, Body: bytes.NewReader(body)}))(t)
 	got, _ := content(t, c, &sdk.GetObjectInput{Key: &key})
 	if got != string(body) {
 		t.Errorf("got %d bytes that differ", len(got))
@@ -193,7 +195,7 @@ func TestConditions(t *testing.T) {
 		Body: strings.NewReader("x"), IfNoneMatch: aws.String("*")})
 	wantCode(t, err, "none")
 
-	now := must[*sdk.HeadObjectOutput](t)(c.HeadObject(ctx, &sdk.HeadObjectInput{Bucket: aws.String(bucket), Key: aws.String("k")}))
+	now := require.Value(c.HeadObject(ctx, &sdk.HeadObjectInput{Bucket: aws.String(bucket), Key: aws.String("k")}))(t)
 	for name, want := range map[string]struct {
 		header [2]string
 		status int
@@ -231,8 +233,8 @@ func TestConditions(t *testing.T) {
 func TestCopy(t *testing.T) {
 	e := start(t, setup{})
 	c := e.client(owner)
-	must[*sdk.PutObjectOutput](t)(c.PutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("dir/a b+é%"),
-		Body: strings.NewReader("payload"), Metadata: map[string]string{"who": "source"}, ContentType: aws.String("text/x")}))
+	require.Value(c.PutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("dir/a b+é%"),
+		Body: strings.NewReader("payload"), Metadata: map[string]string{"who": "source"}, ContentType: aws.String("text/x")}))(t)
 	for _, source := range []string{"photos/dir/a%20b%2B%C3%A9%25", "/photos/dir/a+b%2B%C3%A9%25", "%2Fphotos%2Fdir%2Fa%20b%2B%C3%A9%25", "photos/dir/a%20b%2B%C3%A9%25?versionId=null"} {
 		out, err := c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &source})
 		if err != nil || *out.CopyObjectResult.ETag != `"321c3cf486ed509164edec1e1981fec8"` {
@@ -242,21 +244,21 @@ func TestCopy(t *testing.T) {
 	self := "photos/copy"
 	_, err := c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self})
 	wantCode(t, err, "InvalidRequest")
-	must[*sdk.CopyObjectOutput](t)(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self,
-		MetadataDirective: types.MetadataDirectiveReplace, Metadata: map[string]string{"who": "me"}}))
+	require.Value(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self,
+		MetadataDirective: types.MetadataDirectiveReplace, Metadata: map[string]string{"who": "me"}}))(t)
 	body, got := content(t, c, &sdk.GetObjectInput{Key: aws.String("copy")})
 	if body != "payload" || got.Metadata["who"] != "me" || *got.ContentType != "binary/octet-stream" {
 		t.Errorf("replaced: %q %v %v", body, got.Metadata, *got.ContentType)
 	}
-	must[*sdk.CopyObjectOutput](t)(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self,
-		StorageClass: types.StorageClassStandardIa}))
+	require.Value(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self,
+		StorageClass: types.StorageClassStandardIa}))(t)
 	if _, got := content(t, c, &sdk.GetObjectInput{Key: aws.String("copy")}); got.Metadata["who"] != "me" || got.StorageClass != types.StorageClassStandardIa {
 		t.Errorf("storage class: %v %v", got.Metadata, got.StorageClass)
 	}
 	// A copy has the class that is asked for, not the source's, and a copy onto
 	// itself that names one is a way to touch an object.
-	must[*sdk.CopyObjectOutput](t)(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("other"), CopySource: &self}))
-	must[*sdk.CopyObjectOutput](t)(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self, StorageClass: types.StorageClassStandard}))
+	require.Value(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("other"), CopySource: &self}))(t)
+	require.Value(c.CopyObject(ctx, &sdk.CopyObjectInput{Bucket: aws.String(bucket), Key: aws.String("copy"), CopySource: &self, StorageClass: types.StorageClassStandard}))(t)
 	for _, key := range []string{"copy", "other"} {
 		if _, got := content(t, c, &sdk.GetObjectInput{Key: &key}); got.Metadata["who"] != "me" || got.StorageClass != "" {
 			t.Errorf("%s: %v %v", key, got.Metadata, got.StorageClass)
@@ -282,20 +284,20 @@ func TestMultipart(t *testing.T) {
 	key := aws.String("up/load")
 	for _, alg := range []types.ChecksumAlgorithm{"", types.ChecksumAlgorithmCrc32, types.ChecksumAlgorithmSha256, types.ChecksumAlgorithmCrc64nvme} {
 		t.Run("checksum "+string(alg), func(t *testing.T) {
-			up := must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{
-				Bucket: aws.String(bucket), Key: key, ChecksumAlgorithm: alg, Metadata: map[string]string{"a": "b"}}))
+			up := require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{
+				Bucket: aws.String(bucket), Key: key, ChecksumAlgorithm: alg, Metadata: map[string]string{"a": "b"}}))(t)
 			var done types.CompletedMultipartUpload
 			for n := int32(1); n <= 3; n++ {
-				p := must[*sdk.UploadPartOutput](t)(c.UploadPart(ctx, &sdk.UploadPartInput{Bucket: aws.String(bucket), Key: key,
-					UploadId: up.UploadId, PartNumber: &n, Body: strings.NewReader(strings.Repeat(fmt.Sprint(n), 1000)), ChecksumAlgorithm: alg}))
+				p := require.Value(c.UploadPart(ctx, &sdk.UploadPartInput{Bucket: aws.String(bucket), Key: key,
+					UploadId: up.UploadId, PartNumber: &n, Body: strings.NewReader(strings.Repeat(fmt.Sprint(n), 1000)), ChecksumAlgorithm: alg}))(t)
 				done.Parts = append(done.Parts, types.CompletedPart{PartNumber: &n, ETag: p.ETag,
 					ChecksumCRC32: p.ChecksumCRC32, ChecksumSHA256: p.ChecksumSHA256, ChecksumCRC64NVME: p.ChecksumCRC64NVME})
 			}
-			parts := must[*sdk.ListPartsOutput](t)(c.ListParts(ctx, &sdk.ListPartsInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, MaxParts: aws.Int32(2)}))
+			parts := require.Value(c.ListParts(ctx, &sdk.ListPartsInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, MaxParts: aws.Int32(2)}))(t)
 			if len(parts.Parts) != 2 || !*parts.IsTruncated || *parts.NextPartNumberMarker != "2" || *parts.Initiator.ID != owner.ID {
 				t.Errorf("parts %+v", parts)
 			}
-			uploads := must[*sdk.ListMultipartUploadsOutput](t)(c.ListMultipartUploads(ctx, &sdk.ListMultipartUploadsInput{Bucket: aws.String(bucket), Prefix: aws.String("up/")}))
+			uploads := require.Value(c.ListMultipartUploads(ctx, &sdk.ListMultipartUploadsInput{Bucket: aws.String(bucket), Prefix: aws.String("up/")}))(t)
 			if len(uploads.Uploads) != 1 || *uploads.Uploads[0].UploadId != *up.UploadId {
 				t.Errorf("uploads %+v", uploads.Uploads)
 			}
@@ -308,8 +310,8 @@ func TestMultipart(t *testing.T) {
 					Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, MultipartUpload: &done, ChecksumType: other})
 				wantCode(t, err, "InvalidRequest")
 			}
-			out := must[*sdk.CompleteMultipartUploadOutput](t)(c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{
-				Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, MultipartUpload: &done, ChecksumType: up.ChecksumType}))
+			out := require.Value(c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{
+				Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, MultipartUpload: &done, ChecksumType: up.ChecksumType}))(t)
 			if !strings.HasSuffix(*out.ETag, `-3"`) {
 				t.Errorf("etag %s", *out.ETag)
 			}
@@ -323,9 +325,9 @@ func TestMultipart(t *testing.T) {
 			}
 			_, err := c.GetObject(ctx, &sdk.GetObjectInput{Bucket: aws.String(bucket), Key: key, PartNumber: aws.Int32(4)})
 			wantCode(t, err, "InvalidPartNumber")
-			attrs := must[*sdk.GetObjectAttributesOutput](t)(c.GetObjectAttributes(ctx, &sdk.GetObjectAttributesInput{
+			attrs := require.Value(c.GetObjectAttributes(ctx, &sdk.GetObjectAttributesInput{
 				Bucket: aws.String(bucket), Key: key, ObjectAttributes: []types.ObjectAttributes{"ObjectParts"},
-				MaxParts: aws.Int32(1), PartNumberMarker: aws.String("1")})).ObjectParts
+				MaxParts: aws.Int32(1), PartNumberMarker: aws.String("1")}))(t).ObjectParts
 			if up.ChecksumType != types.ChecksumTypeComposite {
 				if len(attrs.Parts) != 0 || attrs.IsTruncated != nil || *attrs.TotalPartsCount != 3 {
 					t.Errorf("parts of an object without checksums of parts: %+v", attrs)
@@ -340,15 +342,15 @@ func TestMultipart(t *testing.T) {
 			}
 		})
 	}
-	up := must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: key}))
+	up := require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: key}))(t)
 	source := aws.String("photos/up/load")
-	cp := must[*sdk.UploadPartCopyOutput](t)(c.UploadPartCopy(ctx, &sdk.UploadPartCopyInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId,
-		PartNumber: aws.Int32(7), CopySource: source, CopySourceRange: aws.String("bytes=999-1000")}))
+	cp := require.Value(c.UploadPartCopy(ctx, &sdk.UploadPartCopyInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId,
+		PartNumber: aws.Int32(7), CopySource: source, CopySourceRange: aws.String("bytes=999-1000")}))(t)
 	_, err := c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(7), ETag: aws.String(`"x"`)}}}})
 	wantCode(t, err, "InvalidPart")
-	must[*sdk.CompleteMultipartUploadOutput](t)(c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId,
-		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(7), ETag: cp.CopyPartResult.ETag}}}}))
+	require.Value(c.CompleteMultipartUpload(ctx, &sdk.CompleteMultipartUploadInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId,
+		MultipartUpload: &types.CompletedMultipartUpload{Parts: []types.CompletedPart{{PartNumber: aws.Int32(7), ETag: cp.CopyPartResult.ETag}}}}))(t)
 	if body, _ := content(t, c, &sdk.GetObjectInput{Key: key}); body != "12" {
 		t.Errorf("copied part: %q", body)
 	}
@@ -358,8 +360,8 @@ func TestMultipart(t *testing.T) {
 	if !strings.Contains(again.body, "<Location>https://"+e.addr+"/photos/up/load</Location>") {
 		t.Errorf("behind a proxy that speaks TLS: %s", again.body)
 	}
-	up = must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: key}))
-	must[*sdk.AbortMultipartUploadOutput](t)(c.AbortMultipartUpload(ctx, &sdk.AbortMultipartUploadInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId}))
+	up = require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: key}))(t)
+	require.Value(c.AbortMultipartUpload(ctx, &sdk.AbortMultipartUploadInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId}))(t)
 	_, err = c.UploadPart(ctx, &sdk.UploadPartInput{Bucket: aws.String(bucket), Key: key, UploadId: up.UploadId, PartNumber: aws.Int32(1), Body: strings.NewReader("x")})
 	wantCode(t, err, "NoSuchUpload")
 	for _, n := range []int32{0, 10001} {
@@ -377,7 +379,7 @@ func TestListings(t *testing.T) {
 	var pages [][]string
 	p := sdk.NewListObjectsV2Paginator(c, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket), Delimiter: aws.String("/"), MaxKeys: aws.Int32(2), EncodingType: "url"})
 	for p.HasMorePages() {
-		out := must[*sdk.ListObjectsV2Output](t)(p.NextPage(ctx))
+		out := require.Value(p.NextPage(ctx))(t)
 		var page []string
 		for _, o := range out.Contents {
 			page = append(page, *o.Key)
@@ -391,7 +393,7 @@ func TestListings(t *testing.T) {
 	if got := fmt.Sprintf("%q", pages); got != want {
 		t.Errorf("pages %s, want %s", got, want)
 	}
-	v1 := must[*sdk.ListObjectsOutput](t)(c.ListObjects(ctx, &sdk.ListObjectsInput{Bucket: aws.String(bucket), Delimiter: aws.String("/"), MaxKeys: aws.Int32(2), Marker: aws.String("a")}))
+	v1 := require.Value(c.ListObjects(ctx, &sdk.ListObjectsInput{Bucket: aws.String(bucket), Delimiter: aws.String("/"), MaxKeys: aws.Int32(2), Marker: aws.String("a")}))(t)
 	if len(v1.CommonPrefixes) != 2 || *v1.NextMarker != "c/" || !*v1.IsTruncated {
 		t.Errorf("v1 %+v", v1)
 	}
@@ -401,11 +403,11 @@ func TestListings(t *testing.T) {
 			t.Errorf("%s is not in %s", want, raw.body)
 		}
 	}
-	none := must[*sdk.ListObjectsV2Output](t)(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket), MaxKeys: aws.Int32(0)}))
+	none := require.Value(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket), MaxKeys: aws.Int32(0)}))(t)
 	if *none.KeyCount != 0 || *none.IsTruncated {
 		t.Errorf("max-keys 0: %+v", none)
 	}
-	after := must[*sdk.ListObjectsV2Output](t)(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket), StartAfter: aws.String("b/1"), Prefix: aws.String("b/"), FetchOwner: aws.Bool(true)}))
+	after := require.Value(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket), StartAfter: aws.String("b/1"), Prefix: aws.String("b/"), FetchOwner: aws.Bool(true)}))(t)
 	if len(after.Contents) != 1 || *after.Contents[0].Key != "b/2" || *after.Contents[0].Owner.ID != "cluster" {
 		t.Errorf("start-after: %+v", after.Contents)
 	}
@@ -424,19 +426,19 @@ func TestDeleteObjects(t *testing.T) {
 		}
 		ids = append(ids, types.ObjectIdentifier{Key: &key})
 	}
-	out := must[*sdk.DeleteObjectsOutput](t)(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: ids}}))
+	out := require.Value(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: ids}}))(t)
 	if len(out.Deleted) != 1000 || len(out.Errors) != 0 {
 		t.Errorf("deleted %d, errors %v", len(out.Deleted), out.Errors)
 	}
 	put(t, c, "stays", "x")
-	out = must[*sdk.DeleteObjectsOutput](t)(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Quiet: aws.Bool(true),
-		Objects: []types.ObjectIdentifier{{Key: aws.String("stays"), ETag: aws.String(`"no"`)}, {Key: aws.String("x"), VersionId: aws.String("v")}, {Key: aws.String("y")}}}}))
+	out = require.Value(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Quiet: aws.Bool(true),
+		Objects: []types.ObjectIdentifier{{Key: aws.String("stays"), ETag: aws.String(`"no"`)}, {Key: aws.String("x"), VersionId: aws.String("v")}, {Key: aws.String("y")}}}}))(t)
 	if len(out.Deleted) != 0 || len(out.Errors) != 2 || *out.Errors[0].Code != "PreconditionFailed" || *out.Errors[1].Code != "NoSuchVersion" {
 		t.Errorf("quiet: %+v %+v", out.Deleted, out.Errors)
 	}
 	_, err := c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: append(ids, ids[0])}})
 	wantCode(t, err, "MalformedXML")
-	list := must[*sdk.ListObjectsV2Output](t)(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket)}))
+	list := require.Value(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket)}))(t)
 	if len(list.Contents) != 1 {
 		t.Errorf("%d objects are left, want 1", len(list.Contents))
 	}
@@ -456,7 +458,7 @@ func TestDeleteWhatAListingShowed(t *testing.T) {
 			put(t, c, key, "x")
 		}
 		var ids []types.ObjectIdentifier
-		for _, o := range must[*sdk.ListObjectsV2Output](t)(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket)})).Contents {
+		for _, o := range require.Value(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket)}))(t).Contents {
 			id := types.ObjectIdentifier{Key: o.Key, ETag: o.ETag, Size: o.Size, LastModifiedTime: o.LastModified}
 			switch *o.Key {
 			case "larger":
@@ -467,11 +469,11 @@ func TestDeleteWhatAListingShowed(t *testing.T) {
 			ids = append(ids, id)
 		}
 		ids = append(ids, types.ObjectIdentifier{Key: aws.String("never"), Size: aws.Int64(1)})
-		out := must[*sdk.DeleteObjectsOutput](t)(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: ids}}))
+		out := require.Value(c.DeleteObjects(ctx, &sdk.DeleteObjectsInput{Bucket: aws.String(bucket), Delete: &types.Delete{Objects: ids}}))(t)
 		if len(out.Deleted) != 2 || len(out.Errors) != 2 || *out.Errors[0].Code != "PreconditionFailed" || *out.Errors[1].Code != "PreconditionFailed" {
 			t.Errorf("versioned %v: deleted %+v, errors %+v", versioned, out.Deleted, out.Errors)
 		}
-		list := must[*sdk.ListObjectsV2Output](t)(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket)}))
+		list := require.Value(c.ListObjectsV2(ctx, &sdk.ListObjectsV2Input{Bucket: aws.String(bucket)}))(t)
 		if len(list.Contents) != 2 || *list.Contents[0].Key != "larger" {
 			t.Errorf("versioned %v: %d objects are left, want 2", versioned, len(list.Contents))
 		}
@@ -501,15 +503,15 @@ func TestBuckets(t *testing.T) {
 		_, err := c.CreateBucket(ctx, &sdk.CreateBucketInput{Bucket: aws.String("fresh"), CreateBucketConfiguration: &types.CreateBucketConfiguration{LocationConstraint: location}})
 		wantCode(t, err, code)
 	}
-	list := must[*sdk.ListBucketsOutput](t)(c.ListBuckets(ctx, &sdk.ListBucketsInput{ContinuationToken: aws.String("")}))
+	list := require.Value(c.ListBuckets(ctx, &sdk.ListBucketsInput{ContinuationToken: aws.String("")}))(t)
 	if len(list.Buckets) != 2 || *list.Owner.ID != "cluster" {
 		t.Errorf("buckets %+v", list.Buckets)
 	}
-	head := must[*sdk.HeadBucketOutput](t)(c.HeadBucket(ctx, &sdk.HeadBucketInput{Bucket: aws.String("fresh")}))
+	head := require.Value(c.HeadBucket(ctx, &sdk.HeadBucketInput{Bucket: aws.String("fresh")}))(t)
 	if *head.BucketRegion != region {
 		t.Errorf("region %v", *head.BucketRegion)
 	}
-	loc := must[*sdk.GetBucketLocationOutput](t)(c.GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String("fresh")}))
+	loc := require.Value(c.GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String("fresh")}))(t)
 	if loc.LocationConstraint != region {
 		t.Errorf("location %v", loc.LocationConstraint)
 	}
@@ -520,5 +522,5 @@ func TestBuckets(t *testing.T) {
 	wantCode(t, create(c, "full"), "none")
 	_, err = c.DeleteBucket(ctx, &sdk.DeleteBucketInput{Bucket: aws.String("full")})
 	wantCode(t, err, "BucketNotEmpty")
-	must[*sdk.DeleteBucketOutput](t)(c.DeleteBucket(ctx, &sdk.DeleteBucketInput{Bucket: aws.String("fresh")}))
+	require.Value(c.DeleteBucket(ctx, &sdk.DeleteBucketInput{Bucket: aws.String("fresh")}))(t)
 }

@@ -18,6 +18,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -140,7 +141,7 @@ func TestAccess(t *testing.T) {
 	if a := e.request(reader, "GET", "/photos/k", nil); a.body != "v" {
 		t.Errorf("reader: %d %s", a.StatusCode, a.body)
 	}
-	anonymous := must[*http.Request](t)(http.NewRequest(http.MethodGet, "http://"+e.addr+"/photos/k", nil))
+	anonymous := require.Value(http.NewRequest(http.MethodGet, "http://"+e.addr+"/photos/k", nil))(t)
 	e.send(anonymous).want(t, "anonymous", 403, "AccessDenied")
 
 	past := time.Now().Add(-time.Hour)
@@ -156,23 +157,23 @@ func TestAccess(t *testing.T) {
 func TestPresigned(t *testing.T) {
 	e := start(t, setup{})
 	sign := sdk.NewPresignClient(e.client(owner))
-	up := must[*v4.PresignedHTTPRequest](t)(sign.PresignPutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("a b"), Metadata: map[string]string{"m": "1"}}))
-	r := must[*http.Request](t)(http.NewRequest(up.Method, up.URL, strings.NewReader("by link")))
+	up := require.Value(sign.PresignPutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("a b"), Metadata: map[string]string{"m": "1"}}))(t)
+	r := require.Value(http.NewRequest(up.Method, up.URL, strings.NewReader("by link")))(t)
 	for name, v := range up.SignedHeader {
 		r.Header[name] = v
 	}
 	if a := e.send(r); a.StatusCode != http.StatusOK {
 		t.Fatalf("put: %d %s", a.StatusCode, a.body)
 	}
-	down := must[*v4.PresignedHTTPRequest](t)(sign.PresignGetObject(ctx, &sdk.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("a b"),
-		ResponseContentType: aws.String("text/y"), ResponseContentDisposition: aws.String("inline")}))
-	a := e.send(must[*http.Request](t)(http.NewRequest(http.MethodGet, down.URL, nil)))
+	down := require.Value(sign.PresignGetObject(ctx, &sdk.GetObjectInput{Bucket: aws.String(bucket), Key: aws.String("a b"),
+		ResponseContentType: aws.String("text/y"), ResponseContentDisposition: aws.String("inline")}))(t)
+	a := e.send(require.Value(http.NewRequest(http.MethodGet, down.URL, nil))(t))
 	if a.body != "by link" || a.Header.Get("Content-Type") != "text/y" || a.Header.Get("Content-Disposition") != "inline" || a.Header.Get("X-Amz-Meta-M") != "1" {
 		t.Errorf("get: %d %v %s", a.StatusCode, a.Header, a.body)
 	}
-	e.send(must[*http.Request](t)(http.NewRequest(http.MethodGet, down.URL+"0", nil))).want(t, "changed", 403, "SignatureDoesNotMatch")
-	hidden := must[*v4.PresignedHTTPRequest](t)(sign.PresignPutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("locked"), ObjectLockMode: "COMPLIANCE"}))
-	r = must[*http.Request](t)(http.NewRequest(hidden.Method, hidden.URL, strings.NewReader("x")))
+	e.send(require.Value(http.NewRequest(http.MethodGet, down.URL+"0", nil))(t)).want(t, "changed", 403, "SignatureDoesNotMatch")
+	hidden := require.Value(sign.PresignPutObject(ctx, &sdk.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String("locked"), ObjectLockMode: "COMPLIANCE"}))(t)
+	r = require.Value(http.NewRequest(hidden.Method, hidden.URL, strings.NewReader("x")))(t)
 	for name, v := range hidden.SignedHeader {
 		r.Header[name] = v
 	}
@@ -214,7 +215,7 @@ func TestBadDocuments(t *testing.T) {
 			t.Errorf("%s: %d %s", name, a.StatusCode, a.body)
 		}
 	}
-	up := must[*sdk.CreateMultipartUploadOutput](t)(e.client(owner).CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: aws.String("k")}))
+	up := require.Value(e.client(owner).CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: aws.String(bucket), Key: aws.String("k")}))(t)
 	var parts strings.Builder
 	for n := 1; n <= 10_001; n++ {
 		fmt.Fprintf(&parts, "<Part><PartNumber>%d</PartNumber><ETag>x</ETag></Part>", n)
@@ -282,8 +283,8 @@ func TestBodyNeedsALength(t *testing.T) {
 	e := start(t, setup{})
 	for _, target := range []string{"/photos/vague", "/photos/vague?partNumber=1&uploadId=x"} {
 		_, in := e.wire(e.rawHead(e.signed(owner, "PUT", target, nil)) + "\r\n")
-		resp := must[*http.Response](t)(http.ReadResponse(in, nil))
-		(&answer{resp, string(must[[]byte](t)(io.ReadAll(resp.Body)))}).want(t, target, 411, "MissingContentLength")
+		resp := require.Value(http.ReadResponse(in, nil))(t)
+		(&answer{resp, string(require.Value(io.ReadAll(resp.Body))(t))}).want(t, target, 411, "MissingContentLength")
 	}
 	e.wantAbsent("vague")
 }
@@ -293,7 +294,7 @@ func TestSlowClientsAreLetGo(t *testing.T) {
 	r := e.signed(owner, "PUT", "/photos/slow", make([]byte, 1<<20))
 	r.Header.Set("Content-Length", fmt.Sprint(1<<20))
 	_, in := e.wire(e.rawHead(r) + "\r\n" + strings.Repeat("x", 50_000))
-	resp := must[*http.Response](t)(http.ReadResponse(in, nil))
+	resp := require.Value(http.ReadResponse(in, nil))(t)
 	if b, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusBadRequest || !bytes.Contains(b, []byte("RequestTimeout")) {
 		t.Errorf("stalled body: %d %s", resp.StatusCode, b)
 	}
@@ -367,12 +368,12 @@ func TestNoSmuggling(t *testing.T) {
 func TestHeads(t *testing.T) {
 	e := start(t, setup{})
 	_, in := e.wire("GET /photos HTTP/1.1\r\nHost: x\r\nX-Pad: " + strings.Repeat("p", 64<<10) + "\r\n\r\n")
-	resp := must[*http.Response](t)(http.ReadResponse(in, nil))
+	resp := require.Value(http.ReadResponse(in, nil))(t)
 	if b, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusRequestHeaderFieldsTooLarge || !bytes.Contains(b, []byte("RequestHeaderSectionTooLarge")) || resp.Header.Get("X-Amz-Request-Id") == "" {
 		t.Errorf("large head: %d %s", resp.StatusCode, b)
 	}
 	_, in = e.wire("not http at all\r\n\r\n")
-	resp = must[*http.Response](t)(http.ReadResponse(in, nil))
+	resp = require.Value(http.ReadResponse(in, nil))(t)
 	if b, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusBadRequest || !bytes.Contains(b, []byte("<Code>BadRequest</Code>")) {
 		t.Errorf("no HTTP: %d %s", resp.StatusCode, b)
 	}
@@ -401,7 +402,7 @@ func TestExpectIsDeniedBeforeTheBody(t *testing.T) {
 	}
 	in.ReadString('\n')
 	c.Write(make([]byte, 1<<30>>10))
-	if resp := must[*http.Response](t)(http.ReadResponse(in, nil)); resp.StatusCode != http.StatusOK {
+	if resp := require.Value(http.ReadResponse(in, nil))(t); resp.StatusCode != http.StatusOK {
 		t.Errorf("after 100: %d", resp.StatusCode)
 	}
 }
@@ -466,7 +467,7 @@ func TestFailedReadsLookFailed(t *testing.T) {
 	}
 	body = bytes.NewReader(make([]byte, 2<<20))
 	_, in := e.wire(e.rawHead(e.signed(owner, "GET", "/photos/k", nil)) + "\r\n")
-	resp := must[*http.Response](t)(http.ReadResponse(in, nil))
+	resp := require.Value(http.ReadResponse(in, nil))(t)
 	if n, err := io.Copy(io.Discard, resp.Body); n > 1<<20 || err != nil {
 		t.Errorf("too long: %d bytes, %v", n, err)
 	}

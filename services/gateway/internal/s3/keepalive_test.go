@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -40,7 +41,7 @@ func TestLongCopiesKeepTheConnectionAlive(t *testing.T) {
 	e := start(t, setup{store: store})
 	ask := func() *bufio.Reader {
 		_, in := e.wire(e.rawHead(e.signed(owner, "PUT", "/photos/to", nil, "x-amz-copy-source", "photos/from")) + "\r\n")
-		resp := must[*http.Response](t)(http.ReadResponse(in, nil))
+		resp := require.Value(http.ReadResponse(in, nil))(t)
 		body := bufio.NewReader(resp.Body)
 		if head, err := body.ReadString('\n'); resp.StatusCode != http.StatusOK || !strings.HasPrefix(head, "<?xml") || err != nil {
 			t.Fatalf("%d %q, %v", resp.StatusCode, head, err)
@@ -101,7 +102,7 @@ func TestOldClientsWaitForLongCopies(t *testing.T) {
 	store.finish <- fault.New(fault.Precondition, "")
 	head := e.rawHead(e.signed(owner, "PUT", "/photos/to", nil, "x-amz-copy-source", "photos/from"))
 	_, in := e.wire(strings.Replace(head, "HTTP/1.1", "HTTP/1.0", 1) + "\r\n")
-	if resp := must[*http.Response](t)(http.ReadResponse(in, nil)); resp.StatusCode != http.StatusPreconditionFailed {
+	if resp := require.Value(http.ReadResponse(in, nil))(t); resp.StatusCode != http.StatusPreconditionFailed {
 		t.Errorf("status %d", resp.StatusCode)
 	}
 }

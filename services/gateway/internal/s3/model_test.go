@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // expand returns the request members that a modelRow names, with the braces expanded.
@@ -134,7 +136,7 @@ func sendRefused(t *testing.T, e *edge, c *sdk.Client, op string, members map[st
 	}
 	delete(e.dir.buckets, bucket)
 	if op != "CreateBucket" {
-		must[*sdk.CreateBucketOutput](t)(c.CreateBucket(ctx, &sdk.CreateBucketInput{Bucket: new(bucket), ObjectLockEnabledForBucket: new(true), ObjectOwnership: "ObjectWriter"}))
+		require.Value(c.CreateBucket(ctx, &sdk.CreateBucketInput{Bucket: new(bucket), ObjectLockEnabledForBucket: new(true), ObjectOwnership: "ObjectWriter"}))(t)
 		put(t, c, "k", "content")
 	}
 	valid := func() reflect.Value {
@@ -144,7 +146,7 @@ func sendRefused(t *testing.T, e *edge, c *sdk.Client, op string, members map[st
 			setMember(in, members[name], value)
 		}
 		if path := members["?uploadId"]; path != nil {
-			upload := must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: new(bucket), Key: new("k")}))
+			upload := require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{Bucket: new(bucket), Key: new("k")}))(t)
 			setMember(in, path, *upload.UploadId)
 		}
 		return in
@@ -183,7 +185,7 @@ func TestCompatibilityPage(t *testing.T) {
 	tables := "\n## Operations\n\n| operations | status | notes |\n|---|---|---|\n" + operations.String() +
 		"\n## Parameters, headers and XML elements\n\n`?name` is a query parameter, a lower-case name is a header, and `A/B` is an XML path below the root element.\n\n" +
 		"| operations | members | status | notes |\n|---|---|---|---|\n" + members.String()
-	head, current, found := strings.Cut(string(must[[]byte](t)(os.ReadFile(file))), marker)
+	head, current, found := strings.Cut(string(require.Value(os.ReadFile(file))(t)), marker)
 	switch {
 	case !found:
 		t.Fatalf("%s lacks the line %q", file, marker)

@@ -11,6 +11,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 )
 
@@ -19,7 +20,7 @@ func (e *edge) link(method, key string, query url.Values, body string, header ..
 	e.t.Helper()
 	r := sigv4.Request{Method: method, RawPath: "/photos/" + key, RawQuery: query.Encode(), Host: e.addr}
 	sigv4.Signer{KeyID: owner.ID, Secret: owner.Secret, Region: "us-east-1", Service: "s3"}.Presign(&r, time.Minute, time.Now())
-	req := must[*http.Request](e.t)(http.NewRequest(method, "http://"+e.addr+r.RawPath+"?"+r.RawQuery, strings.NewReader(body)))
+	req := require.Value(http.NewRequest(method, "http://"+e.addr+r.RawPath+"?"+r.RawQuery, strings.NewReader(body)))(e.t)
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Add(header[i], header[i+1])
 	}
@@ -42,8 +43,8 @@ func TestPresignedURLsWithHeadersInTheQuery(t *testing.T) {
 	e.link("PUT", "k", url.Values{"x-amz-meta-a": {"b"}}, "body", "X-Amz-Meta-A", "c").want(t, "metadata changed", 403, "AccessDenied")
 
 	c := e.client(owner)
-	up := must[*sdk.CreateMultipartUploadOutput](t)(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{
-		Bucket: aws.String(bucket), Key: aws.String("parts"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32}))
+	up := require.Value(c.CreateMultipartUpload(ctx, &sdk.CreateMultipartUploadInput{
+		Bucket: aws.String(bucket), Key: aws.String("parts"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32}))(t)
 	delete(ofNothing, "x-amz-meta-a")
 	ofNothing.Set("uploadId", *up.UploadId)
 	ofNothing.Set("partNumber", "1")
@@ -116,14 +117,14 @@ func TestRegions(t *testing.T) {
 	for _, told := range []string{"us-east-1", "garage", region} {
 		c := e.client(owner, func(o *sdk.Options) { o.Region = told })
 		put(t, c, "k", told)
-		at := must[*sdk.GetBucketLocationOutput](t)(c.GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String(bucket)}))
+		at := require.Value(c.GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String(bucket)}))(t)
 		if at.LocationConstraint != region {
 			t.Errorf("%s: told %s", told, at.LocationConstraint)
 		}
 	}
 	wrong := owner
 	wrong.Secret = "guess"
-	anonymous := must[*http.Request](t)(http.NewRequest(http.MethodHead, "http://"+e.addr+"/photos", nil))
+	anonymous := require.Value(http.NewRequest(http.MethodHead, "http://"+e.addr+"/photos", nil))(t)
 	for what, a := range map[string]*answer{
 		"403": e.send(anonymous), "403 wrong secret": e.request(wrong, "HEAD", "/photos", nil), "403 no right": e.request(nobody, "HEAD", "/photos", nil),
 		"404": e.request(owner, "HEAD", "/none", nil), "200": e.request(owner, "HEAD", "/photos", nil),
@@ -148,7 +149,7 @@ func TestCreateBucketIsIdempotentInUSEast1(t *testing.T) {
 		_, err := e.client(owner, func(o *sdk.Options) { o.Region = c.signed }).CreateBucket(ctx, in)
 		wantCode(t, err, c.code)
 	}
-	at := must[*sdk.GetBucketLocationOutput](t)(e.client(owner).GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String(bucket)}))
+	at := require.Value(e.client(owner).GetBucketLocation(ctx, &sdk.GetBucketLocationInput{Bucket: aws.String(bucket)}))(t)
 	if at.LocationConstraint != "" {
 		t.Error(at.LocationConstraint)
 	}
@@ -178,15 +179,15 @@ func TestEncryptedDisks(t *testing.T) {
 	e.request(owner, "PUT", "/photos/k", nil, name, "ROT13").want(t, "unknown", 400, "InvalidArgument")
 
 	c := e.client(owner)
-	conf := must[*sdk.GetBucketEncryptionOutput](t)(c.GetBucketEncryption(ctx, &sdk.GetBucketEncryptionInput{Bucket: aws.String(bucket)}))
+	conf := require.Value(c.GetBucketEncryption(ctx, &sdk.GetBucketEncryptionInput{Bucket: aws.String(bucket)}))(t)
 	if rules := conf.ServerSideEncryptionConfiguration.Rules; len(rules) != 1 || rules[0].ApplyServerSideEncryptionByDefault.SSEAlgorithm != "AES256" {
 		t.Errorf("%+v", rules)
 	}
-	must[*sdk.PutBucketEncryptionOutput](t)(c.PutBucketEncryption(ctx, &sdk.PutBucketEncryptionInput{Bucket: aws.String(bucket), ServerSideEncryptionConfiguration: conf.ServerSideEncryptionConfiguration}))
+	require.Value(c.PutBucketEncryption(ctx, &sdk.PutBucketEncryptionInput{Bucket: aws.String(bucket), ServerSideEncryptionConfiguration: conf.ServerSideEncryptionConfiguration}))(t)
 	conf.ServerSideEncryptionConfiguration.Rules[0].ApplyServerSideEncryptionByDefault.SSEAlgorithm = types.ServerSideEncryptionAwsKms
 	_, err := c.PutBucketEncryption(ctx, &sdk.PutBucketEncryptionInput{Bucket: aws.String(bucket), ServerSideEncryptionConfiguration: conf.ServerSideEncryptionConfiguration})
 	wantCode(t, err, "NotImplemented")
-	must[*sdk.DeleteBucketEncryptionOutput](t)(c.DeleteBucketEncryption(ctx, &sdk.DeleteBucketEncryptionInput{Bucket: aws.String(bucket)}))
+	require.Value(c.DeleteBucketEncryption(ctx, &sdk.DeleteBucketEncryptionInput{Bucket: aws.String(bucket)}))(t)
 }
 
 // TestErrorsNameTheirResource checks the elements of error documents that clients read besides

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/quota"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
@@ -190,7 +191,7 @@ func TestReplicasNeedReplicationPermission(t *testing.T) {
 
 	link := sigv4.Request{Method: "DELETE", RawPath: "/photos/k", RawQuery: "versionId=" + uuidC, Host: e.addr}
 	sigv4.Signer{KeyID: owner.ID, Secret: owner.Secret, Region: region, Service: "s3"}.Presign(&link, time.Minute, time.Now())
-	r := must[*http.Request](t)(http.NewRequest(link.Method, "http://"+e.addr+link.RawPath+"?"+link.RawQuery, nil))
+	r := require.Value(http.NewRequest(link.Method, "http://"+e.addr+link.RawPath+"?"+link.RawQuery, nil))(t)
 	for h := all["a marker"].header; len(h) > 0; h = h[2:] {
 		r.Header.Set(h[0], h[1])
 	}

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // TestTooLargeIsRefusedAtOnce: an oversized upload is rejected before its body has been sent.
@@ -23,7 +25,7 @@ func TestTooLargeIsRefusedAtOnce(t *testing.T) {
 		r := e.signed(owner, method, target, nil, c.header, c.size)
 		r.Header.Set(c.header, c.size)
 		_, in := e.wire(e.rawHead(r) + "\r\nx")
-		resp := must[*http.Response](t)(http.ReadResponse(in, nil))
+		resp := require.Value(http.ReadResponse(in, nil))(t)
 		body, err := io.ReadAll(resp.Body)
 		want := "<ProposedSize>" + c.size + "</ProposedSize><MaxSizeAllowed>" + c.most + "</MaxSizeAllowed>"
 		if err != nil || resp.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "<Code>EntityTooLarge</Code>") || !strings.Contains(string(body), want) {

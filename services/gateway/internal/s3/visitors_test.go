@@ -9,6 +9,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestUnsignedLinksCanOnlyForceADownload(t *testing.T) {
@@ -59,7 +61,7 @@ func TestVirtualHostOutsideTheRootDomain(t *testing.T) {
 		{"photos." + domain, "GET /?list-type=2", "", 200, ""},
 	} {
 		method, target, _ := strings.Cut(c.request, " ")
-		r := must[*http.Request](t)(http.NewRequest(method, "http://"+e.addr+target, nil))
+		r := require.Value(http.NewRequest(method, "http://"+e.addr+target, nil))(t)
 		r.Host, r.Header = c.host, http.Header{"User-Agent": {c.agent}, "X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}}
 		if err := v4.NewSigner().SignHTTP(ctx, aws.Credentials{AccessKeyID: owner.ID, SecretAccessKey: owner.Secret}, r, "UNSIGNED-PAYLOAD", "s3", region, time.Now()); err != nil {
 			t.Fatal(err)

@@ -6,14 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"hangar.example/hangar.git/internal/require"
+)
 
 // inTempDir makes relative paths and the state directory those of the test.
 func inTempDir(t *testing.T) {
@@ -37,10 +32,10 @@ func TestOpenRefuses(t *testing.T) {
 	inTempDir(t)
 	for _, paths := range []string{"a,b", "x,y"} {
 		_, err := open(Options{}, paths)
-		must(t, err)
+		require.NoError(t, err)
 	}
-	must(t, os.MkdirAll("single/meta", 0o700))
-	must(t, os.WriteFile("y/disks.json", []byte(`{"format":2}`), 0o600))
+	require.NoError(t, os.MkdirAll("single/meta", 0o700))
+	require.NoError(t, os.WriteFile("y/disks.json", []byte(`{"format":2}`), 0o600))
 	for _, c := range []struct {
 		o           Options
 		paths, want string
@@ -66,16 +61,16 @@ func TestNewestCopyWinsInAnyOrder(t *testing.T) {
 	inTempDir(t)
 	o := Options{Dir: "data"}
 	_, err := open(o, "a,b,c")
-	must(t, err)
-	must(t, os.Rename("a", "stale"))
-	must(t, os.WriteFile("data/machine.json", []byte("new"), 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.Rename("a", "stale"))
+	require.NoError(t, os.WriteFile("data/machine.json", []byte("new"), 0o600))
 	_, err = open(o, "a,b,c,d")
-	if must(t, err); exists("a") || exists("d") {
+	if require.NoError(t, err); exists("a") || exists("d") {
 		t.Error("a directory became a disk while a disk was missing")
 	}
-	must(t, os.RemoveAll("data"))
+	require.NoError(t, os.RemoveAll("data"))
 	s, err := open(o, "stale,c,b")
-	must(t, err)
+	require.NoError(t, err)
 	if got, err := os.ReadFile("stale/machine.json"); string(got) != "new" || len(s.Warnings()) > 0 {
 		t.Errorf("the stale disk has %q, %v; warnings %q", got, err, s.Warnings())
 	}
@@ -85,12 +80,12 @@ func TestCopyFilesAppendsToTheControlState(t *testing.T) {
 	from, to, copied := t.TempDir(), t.TempDir(), map[string]stamp{}
 	var last os.FileInfo
 	for i, content := range [][]byte{bytes.Repeat([]byte("a"), 300), bytes.Repeat([]byte("a"), 400), bytes.Repeat([]byte("b"), 500)} {
-		must(t, os.WriteFile(filepath.Join(from, "control.export"), content, 0o600))
-		must(t, copyFiles(from, to, copied))
+		require.NoError(t, os.WriteFile(filepath.Join(from, "control.export"), content, 0o600))
+		require.NoError(t, copyFiles(from, to, copied))
 		got, err := os.ReadFile(filepath.Join(to, "control.export"))
-		must(t, err)
+		require.NoError(t, err)
 		info, err := os.Stat(filepath.Join(to, "control.export"))
-		must(t, err)
+		require.NoError(t, err)
 		if appended := os.SameFile(info, last); !bytes.Equal(got, content) || appended != (i == 1) {
 			t.Errorf("version %d: %d bytes, appended: %t", i, len(got), appended)
 		}

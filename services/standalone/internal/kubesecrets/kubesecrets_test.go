@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 )
 
@@ -83,7 +84,7 @@ func makeAll(dir string) error {
 // TestSecretsMirrorADirectory: a second run finds the secrets that the first run created.
 func TestSecretsMirrorADirectory(t *testing.T) {
 	s, api := start(t)
-	must(t, Update(t.Context(), api, "hangar", makeAll))
+	require.NoError(t, Update(t.Context(), api, "hangar", makeAll))
 	if want := []string{"hangar-credentials", "hangar-nats", "hangar-admin", "hangar-meta", "hangar-blocks", "hangar-gateway", "hangar-s3"}; !slices.Equal(s.order, want) {
 		t.Errorf("written are %v", s.order)
 	}
@@ -93,7 +94,7 @@ func TestSecretsMirrorADirectory(t *testing.T) {
 	}
 	password := string(s.secrets["hangar-meta"].Data["nats.password"])
 	s.order = nil
-	must(t, Update(t.Context(), api, "hangar", func(dir string) error {
+	require.NoError(t, Update(t.Context(), api, "hangar", func(dir string) error {
 		if b, err := os.ReadFile(filepath.Join(dir, "meta", "nats.password")); err != nil || string(b) != password {
 			t.Errorf("the password is %q: %v", b, err)
 		}
@@ -114,7 +115,7 @@ func TestInterruptedUpdateIsRepeated(t *testing.T) {
 			t.Errorf("without %s: %v", f.name, err)
 		}
 		s.refuse = ""
-		must(t, Update(t.Context(), api, "hangar", makeAll))
+		require.NoError(t, Update(t.Context(), api, "hangar", makeAll))
 		token := strings.TrimSpace(string(s.secrets["hangar-admin"].Data["admin.token"]))
 		if !strings.Contains(string(s.secrets["hangar-credentials"].Data["credentials.json"]), `"`+token+`"`) {
 			t.Errorf("after %s was refused operators have another token than the admin service", f.name)
@@ -129,7 +130,7 @@ func TestInterruptedUpdateIsRepeated(t *testing.T) {
 
 func TestConcurrentChangeIsNotOverwritten(t *testing.T) {
 	s, api := start(t)
-	must(t, Update(t.Context(), api, "hangar", makeAll))
+	require.NoError(t, Update(t.Context(), api, "hangar", makeAll))
 	err := Update(t.Context(), api, "hangar", func(dir string) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -146,12 +147,5 @@ func TestFailedChangeStoresNothing(t *testing.T) {
 	no := errors.New("no")
 	if err := Update(t.Context(), api, "hangar", func(string) error { return no }); !errors.Is(err, no) || len(s.secrets) > 0 {
 		t.Errorf("%v, and %d Secrets", err, len(s.secrets))
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

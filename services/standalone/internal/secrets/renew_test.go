@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/osfile"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
@@ -19,7 +20,7 @@ import (
 func leaf(t *testing.T, dir, folder string) *tls.Certificate {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, folder, "tls.crt"), filepath.Join(dir, folder, "tls.key"))
-	must(t, err)
+	require.NoError(t, err)
 	return &pair
 }
 
@@ -27,12 +28,12 @@ func leaf(t *testing.T, dir, folder string) *tls.Certificate {
 // passed only to an earlier run. A load balancer certificate from another CA is left alone.
 func TestCertificatesAreRenewedWithTheirNames(t *testing.T) {
 	dir := t.TempDir()
-	must(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org", "10.1.2.3"}}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org", "10.1.2.3"}}))
 	before, bundle := leaf(t, dir, "gateway").Leaf, filepath.Join(dir, "balancer/tls.pem")
 	own, err := os.ReadFile(bundle)
-	must(t, err)
+	require.NoError(t, err)
 
-	must(t, Make(Options{Dir: dir, Owner: -1, Renew: true}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Renew: true}))
 	after := leaf(t, dir, "gateway").Leaf
 	if after.Equal(before) {
 		t.Error("the certificate is the same")
@@ -43,12 +44,12 @@ func TestCertificatesAreRenewedWithTheirNames(t *testing.T) {
 		}
 	}
 	renewed, err := os.ReadFile(bundle)
-	must(t, err)
+	require.NoError(t, err)
 	if slices.Equal(renewed, own) {
 		t.Error("the balancer's certificate is the same")
 	}
-	must(t, os.WriteFile(bundle, []byte("from a public authority"), 0o600))
-	must(t, Make(Options{Dir: dir, Owner: -1, Renew: true}))
+	require.NoError(t, os.WriteFile(bundle, []byte("from a public authority"), 0o600))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Renew: true}))
 	if b, err := os.ReadFile(bundle); err != nil || string(b) != "from a public authority" {
 		t.Errorf("the operator's certificate was replaced: %v", err)
 	}
@@ -58,8 +59,8 @@ func TestCertificatesAreRenewedWithTheirNames(t *testing.T) {
 // with both the old and the new names.
 func TestACertificateGetsTheNamesItLacks(t *testing.T) {
 	dir := t.TempDir()
-	must(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
-	must(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.com"}, NATSHosts: []string{"*.hangar-nats"}}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.com"}, NATSHosts: []string{"*.hangar-nats"}}))
 	gateway := leaf(t, dir, "gateway").Leaf
 	for _, host := range []string{"s3.example.org", "s3.example.com"} {
 		if err := gateway.VerifyHostname(host); err != nil {
@@ -69,7 +70,7 @@ func TestACertificateGetsTheNamesItLacks(t *testing.T) {
 	if err := leaf(t, dir, "nats").Leaf.VerifyHostname("hangar-nats-0.hangar-nats"); err != nil {
 		t.Error(err)
 	}
-	must(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
 	if !leaf(t, dir, "gateway").Leaf.Equal(gateway) {
 		t.Error("a certificate that has all names was made anew")
 	}
@@ -79,12 +80,12 @@ func TestACertificateGetsTheNamesItLacks(t *testing.T) {
 // before it wrote the key.
 func TestInterruptedRenewalIsRepeated(t *testing.T) {
 	dir := t.TempDir()
-	must(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Hosts: []string{"s3.example.org"}}))
 	old, err := os.ReadFile(filepath.Join(dir, "gateway/tls.key"))
-	must(t, err)
-	must(t, Make(Options{Dir: dir, Owner: -1, Renew: true}))
-	must(t, os.WriteFile(filepath.Join(dir, "gateway/tls.key"), old, 0o600))
-	must(t, Make(Options{Dir: dir, Owner: -1}))
+	require.NoError(t, err)
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1, Renew: true}))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "gateway/tls.key"), old, 0o600))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1}))
 	if err := leaf(t, dir, "gateway").Leaf.VerifyHostname("s3.example.org"); err != nil {
 		t.Error(err)
 	}
@@ -92,10 +93,10 @@ func TestInterruptedRenewalIsRepeated(t *testing.T) {
 
 func TestPreviousPasswordHasAGracePeriod(t *testing.T) {
 	dir := t.TempDir()
-	must(t, Make(Options{Dir: dir, Owner: -1}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1}))
 	read := func(name string) string {
 		b, err := os.ReadFile(filepath.Join(dir, name))
-		must(t, err)
+		require.NoError(t, err)
 		return strings.TrimSpace(string(b))
 	}
 	meta, blocks := read("meta/nats.password"), read("blocks/nats.password")
@@ -103,14 +104,14 @@ func TestPreviousPasswordHasAGracePeriod(t *testing.T) {
 		t.Error("a service that does not exist gets a password")
 	}
 	for range 2 { // replaced passwords survive another run
-		must(t, Make(Options{Dir: dir, Owner: -1, NewPasswords: []string{"meta"}}))
+		require.NoError(t, Make(Options{Dir: dir, Owner: -1, NewPasswords: []string{"meta"}}))
 	}
-	must(t, Make(Options{Dir: dir, Owner: -1}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1}))
 	if read("meta/nats.password") == meta || read("blocks/nats.password") != blocks {
 		t.Error("not the password of meta alone has changed")
 	}
 	earlier, err := natsd.ReadEarlier(filepath.Join(dir, "nats", natsd.EarlierFile))
-	must(t, err)
+	require.NoError(t, err)
 	if len(earlier) != 1 || len(earlier["meta"]) != 2 || bcrypt.CompareHashAndPassword([]byte(earlier["meta"][0].Hash), []byte(meta)) != nil {
 		t.Errorf("lent are %v", earlier)
 	}
@@ -124,13 +125,13 @@ func TestUnattendedRenewal(t *testing.T) {
 		if owner == 0 {
 			owner = 65532
 		}
-		must(t, Make(Options{Dir: dir, Owner: owner, Hosts: []string{"s3.example.org s3.example.com", ""}}))
+		require.NoError(t, Make(Options{Dir: dir, Owner: owner, Hosts: []string{"s3.example.org s3.example.com", ""}}))
 		renewals := 0
 		for range 22 {
 			bundle := filepath.Join(dir, "balancer", "tls.pem")
 			balancer, err := tls.LoadX509KeyPair(bundle, bundle)
-			must(t, err)
-			must(t, balancer.Leaf.VerifyHostname("s3.example.com"))
+			require.NoError(t, err)
+			require.NoError(t, balancer.Leaf.VerifyHostname("s3.example.com"))
 			for _, pair := range []*tls.Certificate{&balancer, leaf(t, dir, "nats"), leaf(t, dir, "gateway"), leaf(t, dir, "admin")} {
 				if c := pair.Leaf; c.NotAfter.Sub(c.NotBefore) > 825*day || time.Until(c.NotAfter) < 365*day {
 					t.Fatalf("on %v, %s is valid from %v to %v", time.Now(), c.Subject, c.NotBefore, c.NotAfter)
@@ -138,14 +139,14 @@ func TestUnattendedRenewal(t *testing.T) {
 			}
 			time.Sleep(100 * day)
 			renewed, err := Renew(dir)
-			must(t, err)
+			require.NoError(t, err)
 			renewals += len(renewed)
 		}
 		if renewals != 5*4 {
 			t.Errorf("%d renewals, want four certificates every 400 days", renewals)
 		}
 		info, err := os.Stat(filepath.Join(dir, "gateway", "tls.key"))
-		must(t, err)
+		require.NoError(t, err)
 		if uid, _, ok := osfile.Owner(info); ok && uid != owner {
 			t.Errorf("the renewed key belongs to user %d, want %d", uid, owner)
 		}
@@ -155,15 +156,15 @@ func TestUnattendedRenewal(t *testing.T) {
 func TestRenewReplacesCertificatesThatClientsRefuse(t *testing.T) {
 	for name, years := range map[string]struct{ from, to int }{"five years of release 1.0": {0, 5}, "issued by a wrong clock": {3, 5}} {
 		m := &maker{Options: Options{Dir: t.TempDir(), Owner: -1}}
-		must(t, Make(m.Options))
-		must(t, m.authority(""))
+		require.NoError(t, Make(m.Options))
+		require.NoError(t, m.authority(""))
 		c, err := template("gateway", years.to)
-		must(t, err)
+		require.NoError(t, err)
 		c.DNSNames, c.NotBefore = []string{"gateway"}, c.NotBefore.AddDate(years.from, 0, 0)
 		cert, key, err := sign(c, m.ca.cert, m.ca.key)
-		must(t, err)
-		must(t, m.write("gateway/tls.crt", cert))
-		must(t, m.write("gateway/tls.key", key))
+		require.NoError(t, err)
+		require.NoError(t, m.write("gateway/tls.crt", cert))
+		require.NoError(t, m.write("gateway/tls.key", key))
 		if renewed, err := Renew(m.Dir); err != nil || !slices.Equal(renewed, []string{"gateway"}) {
 			t.Errorf("%s: renewed %v, %v", name, renewed, err)
 		}
@@ -175,7 +176,7 @@ func TestRenewNeedsAValidCA(t *testing.T) {
 	if _, err := Renew(dir); err == nil {
 		t.Error("Renew created a CA")
 	}
-	must(t, Make(Options{Dir: dir, Owner: -1}))
+	require.NoError(t, Make(Options{Dir: dir, Owner: -1}))
 	synctest.Test(t, func(t *testing.T) { // the clock shows the year 2000
 		if renewed, err := Renew(dir); err == nil || len(renewed) > 0 {
 			t.Errorf("with a wrong clock: renewed %v, %v", renewed, err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -72,7 +73,7 @@ func TestSecretsStay(t *testing.T) {
 	}
 	moved := access
 	moved.AdminEndpoint = "https://127.0.0.1:1"
-	must(t, Make(Options{Dir: o.Dir, Owner: -1, AdminEndpoint: moved.AdminEndpoint}))
+	require.NoError(t, Make(Options{Dir: o.Dir, Owner: -1, AdminEndpoint: moved.AdminEndpoint}))
 	if access, err = datadir.ReadAccess(o.Dir); err != nil || access != moved {
 		t.Errorf("after the Admin API has moved: %+v, %v, want %+v", access, err, moved)
 	}
@@ -108,7 +109,7 @@ func TestCertificatesNameTheirHosts(t *testing.T) {
 func TestServersTrustEachOther(t *testing.T) {
 	ours, theirs := t.TempDir(), t.TempDir()
 	for _, dir := range []string{ours, theirs} {
-		must(t, Make(Options{Dir: dir, Owner: -1}))
+		require.NoError(t, Make(Options{Dir: dir, Owner: -1}))
 	}
 	addrs := []string{freeAddr(t), freeAddr(t)}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -121,15 +122,15 @@ func TestServersTrustEachOther(t *testing.T) {
 			TLSCert: filepath.Join(ours, "nats/tls.crt"), TLSKey: filepath.Join(ours, "nats/tls.key"), Logger: slog.New(slog.DiscardHandler),
 			Cluster: &natsd.Cluster{Name: "c", Listen: addrs[i], Routes: addrs, TLSCA: filepath.Join(ours, "ca.crt")},
 		})
-		must(t, err)
+		require.NoError(t, err)
 		t.Cleanup(s.Shutdown)
 		password, err := os.ReadFile(filepath.Join(ours, "meta/nats.password"))
-		must(t, err)
+		require.NoError(t, err)
 		c, err := rpc.Connect(ctx, rpc.Options{
 			URL: s.ClientURL(), User: "meta", Password: strings.TrimSpace(string(password)), TLSCA: filepath.Join(ours, "ca.crt"),
 			InboxPrefix: "_INBOX_meta", Node: object.NewNodeID(),
 		})
-		must(t, err)
+		require.NoError(t, err)
 		t.Cleanup(c.Close)
 		if i == 0 {
 			first = c
@@ -139,19 +140,19 @@ func TestServersTrustEachOther(t *testing.T) {
 			heard <- struct{}{}
 			return rpc.Message{}, nil
 		})
-		must(t, err)
+		require.NoError(t, err)
 		to := rpc.Target{Subject: rpc.NodeSubject("meta", "scan", c.Node()), Nodes: []object.NodeID{c.Node()}}
 		for { // until the servers have found each other
 			if _, err := first.Call(ctx, to, rpc.Message{}); err == nil {
 				break
 			}
-			must(t, ctx.Err())
+			require.NoError(t, ctx.Err())
 		}
 		<-heard
 	}
 	for dir, welcome := range map[string]bool{ours: true, theirs: false} {
 		cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "nats/tls.crt"), filepath.Join(dir, "nats/tls.key"))
-		must(t, err)
+		require.NoError(t, err)
 		if err := knock(addrs[0], cert); (err == nil) != welcome {
 			t.Errorf("welcome %t: %v", welcome, err)
 		}
@@ -177,13 +178,6 @@ func knock(addr string, cert tls.Certificate) error {
 func freeAddr(t *testing.T) string {
 	t.Helper()
 	addr, err := freeport.Addr(t.Context())
-	must(t, err)
+	require.NoError(t, err)
 	return addr
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // checkedVersion is the version of NATS whose source this package was last compared with.
@@ -38,13 +40,6 @@ func TestMain(m *testing.M) {
 	// TestRaftTimers counts heartbeats as its clock, and needs values far from NATS's defaults.
 	hbInterval, lostQuorumInterval, lostQuorumCheck = 5*time.Millisecond, 2*time.Second, 100*time.Millisecond
 	os.Exit(m.Run())
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestNATSVersion(t *testing.T) {
@@ -84,7 +79,7 @@ func start(t *testing.T, o *server.Options) *server.Server {
 	o.NoLog, o.NoSigs, o.Accounts, o.SystemAccount = true, true, []*server.Account{system}, system.Name
 	o.Users = []*server.User{{Username: "system", Password: "secret", Account: system}, {Username: "app", Password: "secret"}}
 	s, err := server.NewServer(o)
-	must(t, err)
+	require.NoError(t, err)
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	if !s.ReadyForConnections(awaitTimeout) {
@@ -96,7 +91,7 @@ func start(t *testing.T, o *server.Options) *server.Server {
 func connect(t *testing.T, s *server.Server, user string) *nats.Conn {
 	t.Helper()
 	nc, err := nats.Connect("", nats.InProcessServer(s), nats.UserInfo(user, "secret"), nats.Timeout(awaitTimeout), nats.NoReconnect())
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -105,7 +100,7 @@ func TestStatisticsInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // lets the goroutines of the stopped server end
 		reports, err := connect(t, start(t, &server.Options{DontListen: true}), "system").SubscribeSync("$SYS.SERVER.*.STATSZ")
-		must(t, err)
+		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		var interval time.Duration
@@ -113,7 +108,7 @@ func TestStatisticsInterval(t *testing.T) {
 			last := time.Now()
 			// NextMsg would put a timer of this bubble into a pool that nats.go shares with other tests.
 			m, err := reports.NextMsgWithContext(ctx)
-			must(t, err)
+			require.NoError(t, err)
 			if interval = time.Since(last); !IsServerReport(m.Subject) {
 				t.Errorf("%s is not recognized as a report", m.Subject)
 			}
@@ -129,7 +124,7 @@ func startPair(t *testing.T) (pair [2]*server.Server) {
 	// JetStream requires a route. The route of the first server leads to a listener that never
 	// answers.
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { silent.Close() })
 	route := silent.Addr()
 	for i, name := range []string{"a", "b"} {
@@ -150,8 +145,8 @@ func startPair(t *testing.T) (pair [2]*server.Server) {
 func systemTraffic(t *testing.T, s *server.Server) *nats.Subscription {
 	nc := connect(t, s, "system")
 	all, err := nc.SubscribeSync(">")
-	must(t, err)
-	must(t, nc.FlushTimeout(awaitTimeout))
+	require.NoError(t, err)
+	require.NoError(t, nc.FlushTimeout(awaitTimeout))
 	return all
 }
 
@@ -207,7 +202,7 @@ func TestRaftTimers(t *testing.T) {
 
 	// Servers report their storage use only once they store something.
 	js, err := jetstream.New(connect(t, pair[0], "app"))
-	must(t, err)
+	require.NoError(t, err)
 	record := []byte("a record that must cross the link")
 	poll(t, "a replicated record", func(ctx context.Context) bool {
 		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "test", Storage: jetstream.MemoryStorage, Replicas: 2})
@@ -223,7 +218,7 @@ func TestRaftTimers(t *testing.T) {
 		}
 		return found
 	})
-	must(t, traffic.Unsubscribe())
+	require.NoError(t, traffic.Unsubscribe())
 
 	var leader, follower *server.Server
 	poll(t, "a leader", func(context.Context) bool {

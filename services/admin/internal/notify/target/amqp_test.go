@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/freeport"
 )
 
@@ -17,10 +18,10 @@ func TestRabbitMQ(t *testing.T) {
 	// The script in /usr/sbin switches to another user, so use the script in /usr/lib.
 	server, epmd := program(t, "/usr/lib/rabbitmq/bin/rabbitmq-server"), program(t, "epmd")
 	addr, err := freeport.Addr(t.Context())
-	check(t, err)
+	require.NoError(t, err)
 	_, namesPort, _ := net.SplitHostPort(addr)
 	names := exec.Command(epmd, "-address", "127.0.0.1", "-port", namesPort) // otherwise Erlang starts an epmd that outlives the test
-	check(t, names.Start())
+	require.NoError(t, names.Start())
 	t.Cleanup(func() { names.Process.Kill(); names.Wait() })
 	b := startBroker(t, func(b *broker) *exec.Cmd {
 		cmd := exec.Command(server)
@@ -39,18 +40,18 @@ default_pass = s3cr3t
 	const account = "amqp://u:s3cr3t@127.0.0.1:$PLAIN"
 	channel := func() *amqp.Channel {
 		conn, err := amqp.Dial(b.fill(account))
-		check(t, err)
+		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 		c, err := conn.Channel()
-		check(t, err)
+		require.NoError(t, err)
 		return c
 	}
 	c := channel()
 	for name, args := range map[string]amqp.Table{"events": nil, "full": {"x-max-length": 0, "x-overflow": "reject-publish"}} {
 		_, err := c.QueueDeclare(name, true, false, false, false, args)
-		check(t, err)
+		require.NoError(t, err)
 	}
-	check(t, c.QueueBind("events", "photos", "amq.direct", false, nil))
+	require.NoError(t, c.QueueBind("events", "photos", "amq.direct", false, nil))
 	b.try(map[string]string{
 		account + "?routing_key=events":                                              "",
 		account + "/?exchange=amq.direct&routing_key=photos":                         "",

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/shared/wire/freeport"
 )
@@ -68,7 +69,7 @@ func startBroker(t *testing.T, command func(b *broker) *exec.Cmd) *broker {
 	for range 3 {
 		for _, port := range []*string{&b.plain, &b.secure, &b.spare} {
 			addr, err := freeport.Addr(t.Context())
-			check(t, err)
+			require.NoError(t, err)
 			_, *port, _ = net.SplitHostPort(addr)
 		}
 		if b.start() {
@@ -79,17 +80,10 @@ func startBroker(t *testing.T, command func(b *broker) *exec.Cmd) *broker {
 	return nil
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // file writes a file into the broker's directory and returns its path.
 func (b *broker) file(name, text string) string {
 	path := filepath.Join(b.dir, name)
-	check(b.t, os.WriteFile(path, []byte(b.fill(text)), 0o600))
+	require.NoError(b.t, os.WriteFile(path, []byte(b.fill(text)), 0o600))
 	return path
 }
 
@@ -100,15 +94,15 @@ func (b *broker) fill(text string) string {
 
 func (b *broker) certify() {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	check(b.t, err)
+	require.NoError(b.t, err)
 	c := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
-	check(b.t, err)
+	require.NoError(b.t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
-	check(b.t, err)
+	require.NoError(b.t, err)
 	certText, keyText := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
 	b.file("cert.pem", string(certText))
 	b.file("key.pem", string(keyText))
@@ -118,12 +112,12 @@ func (b *broker) certify() {
 // start starts the broker and reports whether it listens on both ports.
 func (b *broker) start() bool {
 	log, err := os.Create(filepath.Join(b.dir, "log"))
-	check(b.t, err)
+	require.NoError(b.t, err)
 	defer log.Close()
 	process, ended := b.command(b), make(chan struct{})
 	process.Dir, process.Stdout, process.Stderr = b.dir, log, log
 	child.NewGroup(process)
-	check(b.t, process.Start())
+	require.NoError(b.t, process.Start())
 	b.process, b.ended = process, ended
 	go func() { process.Wait(); close(ended) }()
 	deadline := time.After(brokerTimeout)
@@ -178,7 +172,7 @@ func (b *broker) testOutage(address string) {
 		defer cancel()
 		return to.Send(ctx, Message{Key: "photos/a", Body: []byte(`"again"`)})
 	}
-	check(b.t, send(brokerTimeout))
+	require.NoError(b.t, send(brokerTimeout))
 	b.signal(child.Pause)
 	// The signal does not stop all threads of the process at once.
 	for deadline := time.Now().Add(brokerTimeout); send(200*time.Millisecond) == nil; {
@@ -187,7 +181,7 @@ func (b *broker) testOutage(address string) {
 		}
 	}
 	b.signal(child.Resume)
-	check(b.t, send(brokerTimeout))
+	require.NoError(b.t, send(brokerTimeout))
 	b.kill()
 	if send(time.Second) == nil {
 		b.t.Error("a dead broker took a message")
@@ -225,7 +219,7 @@ func (b *broker) wantOutput(want, name, args string) {
 // responds.
 func TestUnresponsiveBroker(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	defer l.Close()
 	for _, address := range []string{"kafka://%s/t", "amqp://%s?exchange=e", "mqtt://%s/t", "redis://%s/k", "rediss://%s/k", "http://%s/"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // consume waits for n records on the topic "events", and checks that each is the message that
@@ -18,7 +20,7 @@ import (
 func consume(t *testing.T, host string, n int) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(host), kgo.ConsumeTopics("events"), kgo.SASL(plain.Auth{User: "u", Pass: "s3cr3t"}.AsMechanism()))
-	check(t, err)
+	require.NoError(t, err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), brokerTimeout)
 	defer cancel()
@@ -28,7 +30,7 @@ func consume(t *testing.T, host string, n int) {
 				t.Errorf("record %q: %q", r.Key, r.Value)
 			}
 		}
-		check(t, ctx.Err())
+		require.NoError(t, ctx.Err())
 	}
 }
 
@@ -37,7 +39,7 @@ func TestKafkaProtocol(t *testing.T) {
 	t.Parallel()
 	cluster, err := kfake.NewCluster(kfake.SeedTopics(3, "events"), kfake.EnableSASL(),
 		kfake.Superuser("PLAIN", "u", "s3cr3t"), kfake.Superuser("SCRAM-SHA-256", "v", "s3cr3t"), kfake.Superuser("SCRAM-SHA-512", "w", "s3cr3t"))
-	check(t, err)
+	require.NoError(t, err)
 	defer cluster.Close()
 	host := cluster.ListenAddrs()[0]
 	b := &broker{t: t, plain: strings.TrimPrefix(host, "127.0.0.1:")}
@@ -63,10 +65,10 @@ func TestKafka(t *testing.T) {
 	}
 	b := startBroker(t, func(b *broker) *exec.Cmd {
 		config, err := os.ReadFile("testdata/kafka.properties")
-		check(t, err)
+		require.NoError(t, err)
 		path := b.file("kafka.properties", string(config))
 		if _, err := os.Stat(filepath.Join(b.dir, "data")); err != nil {
-			check(t, run("kafka.tools.StorageTool", "format", "-t", "aGFuZ2FyLXRlc3Qta2Fmaw", "-c", path, "--add-scram", "SCRAM-SHA-512=[name=w,password=s3cr3t]").Run())
+			require.NoError(t, run("kafka.tools.StorageTool", "format", "-t", "aGFuZ2FyLXRlc3Qta2Fmaw", "-c", path, "--add-scram", "SCRAM-SHA-512=[name=w,password=s3cr3t]").Run())
 		}
 		return run("kafka.Kafka", path)
 	})

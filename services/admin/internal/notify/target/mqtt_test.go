@@ -4,15 +4,17 @@ import (
 	"os/exec"
 	"os/user"
 	"testing"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestMosquitto(t *testing.T) {
 	t.Parallel()
 	server, passwd := program(t, "mosquitto"), program(t, "mosquitto_passwd")
 	me, err := user.Current()
-	check(t, err)
+	require.NoError(t, err)
 	b := startBroker(t, func(b *broker) *exec.Cmd {
-		check(t, exec.Command(passwd, "-U", b.file("passwords", "u:s3cr3t\n")).Run())
+		require.NoError(t, exec.Command(passwd, "-U", b.file("passwords", "u:s3cr3t\n")).Run())
 		b.file("acl", "user u\ntopic readwrite hangar/#\n")
 		return exec.Command(server, "-c", b.file("mosquitto.conf", "user "+me.Username+`
 password_file $DIR/passwords

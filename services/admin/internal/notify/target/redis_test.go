@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestRedis(t *testing.T) {
@@ -20,7 +22,7 @@ tls-ca-cert-file $DIR/cert.pem
 requirepass s3cr3t
 user reader on >s3cr3t ~* +@read
 `))
-		check(t, err)
+		require.NoError(t, err)
 		cmd := exec.Command(server, "-") // Redis would treat the file's path as a pattern
 		cmd.Stdin = bytes.NewReader(config)
 		return cmd
@@ -48,7 +50,7 @@ user reader on >s3cr3t ~* +@read
 			{Key: "photos/a", Body: []byte(`{"EventName":"s3:ObjectRemoved:Delete","Records":[{"eventTime":"3"}]}`)},
 			{Body: []byte(`{"Event":"s3:TestEvent"}`)},
 		} {
-			check(t, to.Send(t.Context(), m))
+			require.NoError(t, to.Send(t.Context(), m))
 		}
 	}
 	b.wantOutput("1\n", "redis-cli", cli+"hlen namespace")

@@ -9,17 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/standalone/internal/birth"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // newHosts returns the Hosts of n machines that form one cluster and know each other.
 func newHosts(ctx context.Context, t *testing.T, n int) (all []*Host) {
@@ -28,23 +22,23 @@ func newHosts(ctx context.Context, t *testing.T, n int) (all []*Host) {
 		o := machines.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Name: "machine", Log: log}
 		if i > 0 {
 			line, err := all[0].net.Invite(nil)
-			must(t, err)
-			must(t, machines.Join(ctx, o, machines.Request{Line: line}, func(string) {}, func(machines.Access) error { return nil }))
+			require.NoError(t, err)
+			require.NoError(t, machines.Join(ctx, o, machines.Request{Line: line}, func(string) {}, func(machines.Access) error { return nil }))
 		}
 		network, err := machines.Open(o)
-		must(t, err)
-		must(t, network.Start(ctx))
-		must(t, network.Bootstrap(ctx, "the cluster", "home"))
+		require.NoError(t, err)
+		require.NoError(t, network.Start(ctx))
+		require.NoError(t, network.Bootstrap(ctx, "the cluster", "home"))
 		ended := make(chan error, 1)
 		go func() { ended <- network.Run(t.Context()) }()
 		h := New(network, Options{Dir: o.Dir, Telemetry: &telemetry.Instance{Logger: log}})
 		t.Cleanup(func() {
 			h.stopServers(func(uint64) bool { return true })
-			must(t, <-ended)
+			require.NoError(t, <-ended)
 		})
 		all = append(all, h)
 	}
-	must(t, birth.Poll(ctx, func() error {
+	require.NoError(t, birth.Poll(ctx, func() error {
 		if slices.ContainsFunc(all, func(h *Host) bool { return len(h.net.Machines()) < n }) {
 			return context.DeadlineExceeded
 		}
@@ -69,8 +63,8 @@ func TestAServerOfAFailedAttemptIsDismissed(t *testing.T) {
 	all := newHosts(ctx, t, 2)
 	leftover := all[1]
 	leftover.net.Serve(prepareService, commandHandler(leftover.prepare))
-	must(t, leftover.prepare(ctx, groupOf(leftover)))
-	must(t, birth.Poll(ctx, func() error { // until the two machines are linked
+	require.NoError(t, leftover.prepare(ctx, groupOf(leftover)))
+	require.NoError(t, birth.Poll(ctx, func() error { // until the two machines are linked
 		all[0].stopLeftovers(ctx, groupOf(all[0]))
 		leftover.mu.Lock()
 		defer leftover.mu.Unlock()
@@ -94,11 +88,11 @@ func TestAServerOfAFailedAttemptStaysOut(t *testing.T) {
 	chosen, leftover := all[:3], all[3]
 	next := groupOf(chosen...)
 	for _, h := range chosen {
-		must(t, h.prepare(ctx, next))
+		require.NoError(t, h.prepare(ctx, next))
 	}
-	must(t, leftover.prepare(ctx, groupOf(all[0], all[1], leftover)))
+	require.NoError(t, leftover.prepare(ctx, groupOf(all[0], all[1], leftover)))
 	_, end, err := all[0].openNext(ctx, next)
-	must(t, err)
+	require.NoError(t, err)
 	end()
 	for _, h := range all {
 		if len(h.servers[next.Edition].Members([]string{leftover.net.Self().String()})) > 0 {

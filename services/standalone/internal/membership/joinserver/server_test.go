@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/standalone/internal/broker"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
@@ -20,19 +21,12 @@ import (
 
 var quiet = slog.New(slog.DiscardHandler)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newServer starts a NATS server with the users of a cluster, and its join server.
 func newServer(t *testing.T) *Server {
 	dir := t.TempDir()
-	must(t, secrets.Make(secrets.Options{Dir: dir, Owner: -1}))
+	require.NoError(t, secrets.Make(secrets.Options{Dir: dir, Owner: -1}))
 	s, err := natsd.Start(natsd.Options{Dir: t.TempDir(), UsersFile: filepath.Join(dir, "nats", "users.conf"), Account: broker.ServicesAccount, Logger: quiet})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(s.Shutdown)
 	o := machines.Options{Dir: filepath.Join(t.TempDir(), "door"), Listen: "127.0.0.1:0", Name: "nats-1", Log: quiet}
 	started, ended := make(chan *Server, 1), make(chan error, 1)
@@ -43,19 +37,19 @@ func newServer(t *testing.T) *Server {
 			return err
 		})
 	}()
-	t.Cleanup(func() { must(t, <-ended) })
+	t.Cleanup(func() { require.NoError(t, <-ended) })
 	return <-started
 }
 
 // join adds a machine to the cluster through the join server, for the given services.
 func join(t *testing.T, js *Server, services ...string) *machines.Network {
 	line, err := js.Invite(t.Context(), nodeapi.InviteOrder{Cluster: "the cluster"})
-	must(t, err)
+	require.NoError(t, err)
 	o := machines.Options{Dir: t.TempDir(), Name: "guest", Log: quiet}
-	must(t, machines.Join(t.Context(), o, machines.Request{Line: line, Part: machines.Part{Services: services}}, func(string) {}, func(machines.Access) error { return nil }))
+	require.NoError(t, machines.Join(t.Context(), o, machines.Request{Line: line, Part: machines.Part{Services: services}}, func(string) {}, func(machines.Access) error { return nil }))
 	n, err := machines.Open(o)
-	must(t, err)
-	must(t, n.Start(t.Context()))
+	require.NoError(t, err)
+	require.NoError(t, n.Start(t.Context()))
 	return n
 }
 
@@ -81,11 +75,11 @@ func TestAGuestHasTheRightsOfItsServices(t *testing.T) {
 		}
 	}
 	conn, err := connect(ctx, n, machines.Gateway)
-	must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
 	for subject, allowed := range map[string]bool{"hangar.blocks.all.release": true, listSubject: false, "hangar.nats.n.invite.x": false, "hangar.admin.any.propose": false} {
-		must(t, conn.NATS().Publish(subject, nil))
-		must(t, conn.NATS().FlushWithContext(ctx))
+		require.NoError(t, conn.NATS().Publish(subject, nil))
+		require.NoError(t, conn.NATS().FlushWithContext(ctx))
 		last := conn.NATS().LastError()
 		if refused := last != nil && strings.Contains(last.Error(), subject); refused == allowed {
 			t.Errorf("%s: %v", subject, last)
@@ -96,7 +90,7 @@ func TestAGuestHasTheRightsOfItsServices(t *testing.T) {
 	}
 
 	lost := conn.NATS().StatusChanged()
-	must(t, js.LockOut(ctx, n.Self().String()))
+	require.NoError(t, js.LockOut(ctx, n.Self().String()))
 	select {
 	case <-lost:
 	case <-ctx.Done():
