@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -30,22 +31,16 @@ func TestInterruptedUpload(t *testing.T) {
 		"another node takes over":                 {lane: rpc.NewLane(), move: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			must := func(err error) {
-				t.Helper()
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
 			nats, ctl, dir := rpctest.NATS(t), newControl(), t.TempDir()
 			id, err := blocks.Identify(dir)
-			must(err)
+			require.NoError(t, err)
 			ctl.set(ringOf(1, id))
 			n, store := start(t, nats, c.lane, ctl, dir), client(t, nats, c.lane, ctl)
 			restart := func() {
-				must(n.stop())
+				require.NoError(t, n.stop())
 				if c.refused {
 					for _, name := range []string{"index", "segments", "commits"} {
-						must(os.RemoveAll(filepath.Join(dir, name)))
+						require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
 					}
 				}
 				n = start(t, nats, c.lane, ctl, dir)
@@ -53,7 +48,7 @@ func TestInterruptedUpload(t *testing.T) {
 			upload, contents := store.NewUpload(blocktest.Owner()), make(map[object.Hash][]byte)
 			write := func() {
 				plain := blocktest.Random(5000)
-				must(upload.Write(t.Context(), append(store.Buffer(len(plain))[:0], plain...), func(h object.Hash) { contents[h] = plain }))
+				require.NoError(t, upload.Write(t.Context(), append(store.Buffer(len(plain))[:0], plain...), func(h object.Hash) { contents[h] = plain }))
 			}
 			write()
 			if c.restart {
@@ -61,10 +56,10 @@ func TestInterruptedUpload(t *testing.T) {
 			}
 			if c.move {
 				_, err := store.At(id).List(t.Context(), blockapi.Listing{Epoch: 2}) // makes the old node adopt the epoch
-				must(err)
+				require.NoError(t, err)
 				dir = t.TempDir()
 				id, err = blocks.Identify(dir)
-				must(err)
+				require.NoError(t, err)
 				ctl.set(ringOf(2, id))
 				n = start(t, nats, c.lane, ctl, dir)
 			}
@@ -75,7 +70,7 @@ func TestInterruptedUpload(t *testing.T) {
 				}
 				return
 			}
-			must(err)
+			require.NoError(t, err)
 			restart()
 			for h, want := range contents {
 				if got, err := store.Get(t.Context(), h); err != nil || !bytes.Equal(got, want) {

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // TestTestcontainers starts Hangar's image with the MinIO module of Testcontainers in four
@@ -33,7 +35,7 @@ func TestTestcontainers(t *testing.T) {
 			}
 			cmd := exec.CommandContext(t.Context(), "sh", "-c", module.script, "sh", image, network)
 			cmd.Dir = t.TempDir()
-			must(t, os.CopyFS(cmd.Dir, os.DirFS("testcontainers/"+module.folder)))
+			require.NoError(t, os.CopyFS(cmd.Dir, os.DirFS("testcontainers/"+module.folder)))
 			// Ryuk and Testcontainers' startup checks would pull images from a registry.
 			cmd.Env = append(os.Environ(), "TESTCONTAINERS_RYUK_DISABLED=true", "TESTCONTAINERS_CHECKS_DISABLE=true",
 				"TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1", "TESTCONTAINERS_CONNECTION_MODE=docker_host") // even if the test itself runs in a container

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -31,12 +32,6 @@ func body(seed, n int) []byte {
 // fill stores an example of each kind of data that the first release supports.
 func (s *store) fill(ctx context.Context) {
 	s.t.Helper()
-	must := func(err error) {
-		s.t.Helper()
-		if err != nil {
-			s.t.Fatal(err)
-		}
-	}
 	c, bucket := s.client(), aws.String(harness.Bucket)
 	put := func(key string, b []byte, change ...func(*s3.PutObjectInput)) {
 		s.t.Helper()
@@ -45,7 +40,7 @@ func (s *store) fill(ctx context.Context) {
 			f(in)
 		}
 		_, err := c.PutObject(ctx, in)
-		must(err)
+		require.NoError(s.t, err)
 	}
 	for i, size := range []int{0, 1, 512, 513, 32 << 10, 32<<10 + 1, 1 << 20, 2_500_000} {
 		put(fmt.Sprintf("sizes/%d", size), body(i, size))
@@ -64,30 +59,30 @@ func (s *store) fill(ctx context.Context) {
 	put("overwritten", []byte("new"))
 	put("deleted", body(2, 40_000))
 	_, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: aws.String("deleted")})
-	must(err)
+	require.NoError(s.t, err)
 	s.fillUploads(ctx, c, bucket, must)
 	s.fillSettings(ctx, c, must)
 
 	items := s.items(harness.Bucket)
-	must(items.InsertItem(ctx, "mail", "inbox", "", []byte("one")))
-	must(items.InsertItem(ctx, "mail", "conflict", "", []byte("left")))
-	must(items.InsertItem(ctx, "mail", "conflict", "", []byte("right")))
-	must(items.InsertItem(ctx, "other", "größe", "", body(3, 100_000)))
-	must(items.InsertItem(ctx, "mail", "deleted", "", []byte("gone")))
+	require.NoError(s.t, items.InsertItem(ctx, "mail", "inbox", "", []byte("one")))
+	require.NoError(s.t, items.InsertItem(ctx, "mail", "conflict", "", []byte("left")))
+	require.NoError(s.t, items.InsertItem(ctx, "mail", "conflict", "", []byte("right")))
+	require.NoError(s.t, items.InsertItem(ctx, "other", "größe", "", body(3, 100_000)))
+	require.NoError(s.t, items.InsertItem(ctx, "mail", "deleted", "", []byte("gone")))
 	gone, err := items.ReadItem(ctx, "mail", "deleted")
-	must(err)
-	must(items.DeleteItem(ctx, "mail", "deleted", gone.Token))
+	require.NoError(s.t, err)
+	require.NoError(s.t, items.DeleteItem(ctx, "mail", "deleted", gone.Token))
 }
 
 func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string, must func(error)) {
 	for _, key := range []string{"parts", "unfinished"} {
 		up, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: bucket, Key: &key, Metadata: map[string]string{"in": "parts"}, ChecksumAlgorithm: types.ChecksumAlgorithmSha256})
-		must(err)
+		require.NoError(s.t, err)
 		var parts []types.CompletedPart
 		for n, size := range map[int32]int{1: 5 << 20, 7: 12_345} {
 			p, err := c.UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket, Key: &key, UploadId: up.UploadId, PartNumber: &n,
 				Body: bytes.NewReader(body(int(n), size)), ChecksumAlgorithm: types.ChecksumAlgorithmSha256})
-			must(err)
+			require.NoError(s.t, err)
 			parts = append(parts, types.CompletedPart{PartNumber: &n, ETag: p.ETag, ChecksumSHA256: p.ChecksumSHA256})
 		}
 		if *parts[0].PartNumber > *parts[1].PartNumber {
@@ -95,7 +90,7 @@ func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string, m
 		}
 		if key == "parts" {
 			_, err = c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: bucket, Key: &key, UploadId: up.UploadId, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts}})
-			must(err)
+			require.NoError(s.t, err)
 		}
 	}
 }
@@ -103,16 +98,16 @@ func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string, m
 func (s *store) fillSettings(ctx context.Context, c *s3.Client, must func(error)) {
 	second := aws.String("second")
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: second})
-	must(err)
+	require.NoError(s.t, err)
 	_, err = c.PutBucketCors(ctx, &s3.PutBucketCorsInput{Bucket: second, CORSConfiguration: &types.CORSConfiguration{CORSRules: []types.CORSRule{{
 		ID: aws.String("app"), AllowedOrigins: []string{"https://app.example.org"}, AllowedMethods: []string{"GET", "PUT"}, AllowedHeaders: []string{"*"}, MaxAgeSeconds: aws.Int32(3600),
 	}}}})
-	must(err)
+	require.NoError(s.t, err)
 	_, err = c.PutBucketLifecycleConfiguration(ctx, &s3.PutBucketLifecycleConfigurationInput{Bucket: second, LifecycleConfiguration: &types.BucketLifecycleConfiguration{Rules: []types.LifecycleRule{{
 		ID: aws.String("old"), Status: types.ExpirationStatusEnabled, Filter: &types.LifecycleRuleFilter{Prefix: aws.String("tmp/")},
 		AbortIncompleteMultipartUpload: &types.AbortIncompleteMultipartUpload{DaysAfterInitiation: aws.Int32(7)},
 	}}}})
-	must(err)
+	require.NoError(s.t, err)
 	var b struct{ ID string }
 	s.call(http.MethodGet, "GetBucketInfo?globalAlias=second", nil, &b)
 	s.call(http.MethodPost, "UpdateBucket?id="+b.ID, map[string]any{

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -28,14 +29,14 @@ func (w *world) isDistrusted() bool { return len(w.index.(*badgerkv.Store).Damag
 // withSilentCorruption returns a store whose only block is corrupt, and has not been read since.
 func withSilentCorruption(t *testing.T) (*simulation, simObject) {
 	s := newSimulation(t, 0)
-	s.must(s.upload(s.newBlocks(1, 5000)))
+	require.NoError(s.t, s.upload(s.newBlocks(1, 5000)))
 	s.corrupt()
 	return s, s.objects[0]
 }
 
 func TestPutReplacesASilentlyCorruptCopy(t *testing.T) {
 	s, o := withSilentCorruption(t)
-	s.must(s.upload(o.blocks))
+	require.NoError(s.t, s.upload(o.blocks))
 	s.mustRead(o.blocks[0])
 	if missing := s.missing(t); len(missing) > 0 {
 		t.Errorf("still missing: %v", missing)
@@ -44,7 +45,7 @@ func TestPutReplacesASilentlyCorruptCopy(t *testing.T) {
 
 func TestConfirmRefusesASilentlyCorruptCopy(t *testing.T) {
 	s, o := withSilentCorruption(t)
-	s.must(s.Follow(t.Context(), &layout.Ring{Epoch: 1, Bits: 1, Nodes: []object.NodeID{testNode}, Assign: [][]uint16{{0}, {0}}}, testNode))
+	require.NoError(s.t, s.Follow(t.Context(), &layout.Ring{Epoch: 1, Bits: 1, Nodes: []object.NodeID{testNode}, Assign: [][]uint16{{0}, {0}}}, testNode))
 	leaving := object.NewNodeID()
 	lacking, err := s.Confirm(t.Context(), 1, leaving, []blockapi.Entry{{Hash: o.blocks[0].Hash, Owners: []blockapi.Owner{o.owner}}})
 	if err != nil || len(lacking) != 1 {
@@ -57,7 +58,7 @@ func TestConfirmRefusesASilentlyCorruptCopy(t *testing.T) {
 
 func TestFetchNoticeVerifiesTheLocalCopy(t *testing.T) {
 	s, o := withSilentCorruption(t)
-	s.must(s.Fetch(t.Context(), epoch, blocktest.Owner(), o.hashes(), object.NewNodeID()))
+	require.NoError(s.t, s.Fetch(t.Context(), epoch, blocktest.Owner(), o.hashes(), object.NewNodeID()))
 	if s.Wanted() != 1 {
 		t.Error("the block is not fetched")
 	}
@@ -67,13 +68,13 @@ func TestMissingBlockStaysListedUntilItIsDeleted(t *testing.T) {
 	s, o := withSilentCorruption(t)
 	s.check()
 	_, _, err := s.Unwant(t.Context(), object.Hash{}, 9)
-	s.must(err)
+	require.NoError(s.t, err)
 	s.reboot(true)
-	s.must(s.QueueMissing(t.Context()))
+	require.NoError(s.t, s.QueueMissing(t.Context()))
 	if !slices.Equal(s.missing(t), o.hashes()) || s.Wanted() != 1 {
 		t.Fatalf("after clearing the queue and a restart: missing %v, %d queued", s.missing(t), s.Wanted())
 	}
-	s.must(s.delete())
+	require.NoError(s.t, s.delete())
 	if missing := s.missing(t); len(missing) > 0 {
 		t.Errorf("after the deletion: missing %v", missing)
 	}
@@ -85,14 +86,14 @@ func TestPutDoesNotRelyOnAVanishedDirectory(t *testing.T) {
 	}
 	s := newSimulation(t, 0)
 	for range 9 {
-		s.must(s.upload(s.newBlocks(1, 1000)))
+		require.NoError(s.t, s.upload(s.newBlocks(1, 1000)))
 	}
-	s.must(os.RemoveAll(s.path(1)))
+	require.NoError(s.t, os.RemoveAll(s.path(1)))
 	if s.log.Rescue() == nil {
 		t.Fatal("the loss of the directory was not noticed")
 	}
 	for _, o := range s.objects {
-		s.must(s.upload(o.blocks))
+		require.NoError(s.t, s.upload(o.blocks))
 	}
 	s.use[1] = "=lost"
 	delete(s.disk.dirs, volume.SegmentsOf(s.path(1)))
@@ -104,7 +105,7 @@ func TestPutDoesNotRelyOnAVanishedDirectory(t *testing.T) {
 func TestLostDiskReturnsAfterAnIndexRebuild(t *testing.T) {
 	s := newSimulation(t, 0)
 	for range 12 {
-		s.must(s.uploadNew())
+		require.NoError(s.t, s.uploadNew())
 	}
 	s.takeAway(s.path(1))
 	s.use[1] = "=lost"
@@ -116,14 +117,14 @@ func TestLostDiskReturnsAfterAnIndexRebuild(t *testing.T) {
 	s.check()
 	s.returnDisk()
 	s.check()
-	s.must(s.compact())
+	require.NoError(s.t, s.compact())
 	s.check()
 }
 
 func TestCorruptRecordHeaderLosesNoBlock(t *testing.T) {
 	s := newSimulation(t, 0)
 	for range 12 {
-		s.must(s.upload(s.newBlocks(1, 1000)))
+		require.NoError(s.t, s.upload(s.newBlocks(1, 1000)))
 	}
 	for _, o := range s.objects[:3] { // the first record of each directory
 		path, at := s.locate(o.blocks[0].Hash)
@@ -138,7 +139,7 @@ func TestCorruptRecordHeaderLosesNoBlock(t *testing.T) {
 	}
 	s.use[1] = "=ro"
 	s.reboot(true)
-	s.must(s.Drain(t.Context()))
+	require.NoError(s.t, s.Drain(t.Context()))
 	if d := s.directory(t, "b"); d.State != volume.Empty {
 		t.Errorf("the drain stops at the corrupt header: %+v", d)
 	}

@@ -83,7 +83,7 @@ func (d *simDisk) unpin() {
 	d.inodes = nil
 }
 
-func (d *simDisk) must(err error) {
+func (d *simDisk) report(err error) {
 	if err != nil {
 		d.t.Errorf("simulated disk: %v", err)
 	}
@@ -111,7 +111,7 @@ func (d *simDisk) step() (err error) {
 // inode returns the state of a file. A file that is seen for the first time is durable.
 func (d *simDisk) inode(path string) *simInode {
 	info, err := os.Stat(path)
-	d.must(err)
+	d.report(err)
 	for _, n := range d.inodes {
 		if pinned, err := n.pin.Stat(); err == nil && os.SameFile(pinned, info) {
 			return n
@@ -119,9 +119,9 @@ func (d *simDisk) inode(path string) *simInode {
 	}
 	n := &simInode{}
 	n.pin, err = osfile.Open(path, os.O_RDWR)
-	d.must(err)
+	d.report(err)
 	n.durable, err = io.ReadAll(n.pin)
-	d.must(err)
+	d.report(err)
 	d.inodes = append(d.inodes, n)
 	return n
 }
@@ -130,7 +130,7 @@ func (d *simDisk) list(dir string) map[string]*simInode {
 	entries := make(map[string]*simInode)
 	files, err := os.ReadDir(dir)
 	if !errors.Is(err, os.ErrNotExist) {
-		d.must(err)
+		d.report(err)
 	}
 	for _, f := range files {
 		entries[f.Name()] = d.inode(filepath.Join(dir, f.Name()))
@@ -183,10 +183,10 @@ func (d *simDisk) powerCycle() {
 	d.unpin()
 	clear(d.dirs)
 	for _, path := range remove {
-		d.must(os.RemoveAll(path))
+		d.report(os.RemoveAll(path))
 	}
 	for path, content := range survivors {
-		d.must(os.WriteFile(path, content, 0o600))
+		d.report(os.WriteFile(path, content, 0o600))
 	}
 }
 
@@ -209,7 +209,7 @@ func (d *simDisk) flipBit(path string, offset int64) {
 	n := d.inode(path)
 	n.durable[offset] ^= 1 << d.rnd.IntN(8)
 	_, err := n.pin.WriteAt(n.durable[offset:offset+1], offset)
-	d.must(err)
+	d.report(err)
 }
 
 func (d *simDisk) openFile(path string, create bool) (segment.File, error) {
@@ -320,7 +320,7 @@ func (x *simIndex) Commit(b *kv.Batch) error {
 	case errors.Is(err, syscall.ENOSPC):
 		return fault.Wrap(fault.StorageFull, err, "commit")
 	case running && d.rnd.IntN(2) == 0:
-		d.must(x.Store.Commit(b))
+		d.report(x.Store.Commit(b))
 	}
 	d.halted = true // the real index refuses all further commits
 	return fault.Wrap(fault.Internal, err, "commit")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -17,7 +18,7 @@ func withLargeSegments(t *testing.T) *simulation {
 	s.opts.Segments.SegmentBytes = 4 << 20
 	s.reboot(false)
 	for range s.use {
-		s.must(s.upload(s.newBlocks(1, 100)))
+		require.NoError(s.t, s.upload(s.newBlocks(1, 100)))
 	}
 	s.disk.syncs, s.disk.commits = 0, 0
 	return s
@@ -31,7 +32,7 @@ func (s *simulation) uploadInterleaved(objects, blocks int) {
 	}
 	for i := range blocks {
 		for _, o := range all {
-			s.must(s.Stage(s.t.Context(), epoch, o.owner, o.blocks[i]))
+			require.NoError(s.t, s.Stage(s.t.Context(), epoch, o.owner, o.blocks[i]))
 		}
 	}
 	for _, o := range all {
@@ -54,10 +55,10 @@ func TestUploadTakesOneSyncAndOneCommit(t *testing.T) {
 
 func TestRefillTakesOneSyncPerDiskAndBatch(t *testing.T) {
 	s := withLargeSegments(t)
-	s.must(s.TakeMany(t.Context(), func(take TakeFunc) error {
+	require.NoError(s.t, s.TakeMany(t.Context(), func(take TakeFunc) error {
 		for _, b := range s.newBlocks(500, 100) {
 			o := simObject{blocktest.Owner(), []blockapi.Block{b}}
-			s.must(take(t.Context(), o.owner, b))
+			require.NoError(s.t, take(t.Context(), o.owner, b))
 			s.acknowledge(o)
 		}
 		return nil
@@ -88,16 +89,16 @@ func TestConcurrentUploadsStayContiguous(t *testing.T) {
 	}
 	check("after the upload")
 	for range 12 {
-		s.must(s.delete())
+		require.NoError(s.t, s.delete())
 	}
-	s.must(s.Compact(t.Context()))
+	require.NoError(s.t, s.Compact(t.Context()))
 	if s.counters.BytesMoved.Load() == 0 {
 		t.Fatal("nothing was compacted")
 	}
 	check("after compaction")
 	s.use[1] = "=ro"
 	s.reboot(true)
-	s.must(s.Drain(t.Context()))
+	require.NoError(s.t, s.Drain(t.Context()))
 	check("after draining")
 }
 
@@ -120,9 +121,9 @@ func TestPartsShareADiskUntilItIsFull(t *testing.T) {
 
 func TestAbortedUploadIsCollected(t *testing.T) {
 	s := withLargeSegments(t)
-	s.must(s.stage())
+	require.NoError(s.t, s.stage())
 	s.objects = s.staged
-	s.must(s.delete())
+	require.NoError(s.t, s.delete())
 	if u, err := s.Usage(); err != nil || u.Blocks != 3 || len(s.uploads.byOwner) > 0 {
 		t.Errorf("%d blocks and %d uploads are left: %v", u.Blocks, len(s.uploads.byOwner), err)
 	}
@@ -131,10 +132,10 @@ func TestAbortedUploadIsCollected(t *testing.T) {
 func TestRebuildDoesNotIndexUnsyncedRecords(t *testing.T) {
 	s := withLargeSegments(t)
 	for range 6 {
-		s.must(s.stage())
+		require.NoError(s.t, s.stage())
 	}
-	s.must(s.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
-	s.must(s.upload(s.staged[0].blocks))
+	require.NoError(s.t, s.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
+	require.NoError(s.t, s.upload(s.staged[0].blocks))
 	s.reboot(true)
 	s.check()
 }

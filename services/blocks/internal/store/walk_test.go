@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/domain/object"
 )
@@ -16,13 +17,13 @@ func TestWalkVisitsEachBlockOnce(t *testing.T) {
 		"corrupt header": func(s *simulation, path string, at segment.Location) { s.disk.flipBit(path, at.Offset-10) },
 		"missing file":   func(s *simulation, path string, _ segment.Location) { s.takeAway(path); s.boot() },
 		"truncated file": func(s *simulation, path string, at segment.Location) {
-			s.must(os.Truncate(path, at.End()-at.RecordBytes()))
+			require.NoError(s.t, os.Truncate(path, at.End()-at.RecordBytes()))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSimulation(t, 0)
 			s.uploadInterleaved(6, 50)
-			s.must(s.delete())
+			require.NoError(s.t, s.delete())
 			if spoil != nil {
 				path, at := s.locate(s.objects[0].blocks[5].Hash)
 				spoil(s, path, at)
@@ -35,7 +36,7 @@ func TestWalkVisitsEachBlockOnce(t *testing.T) {
 					order, visited[e.Hash] = append(order, e.Location), true
 					return nil
 				})
-				s.must(err)
+				require.NoError(s.t, err)
 			}
 			all, err := s.Blocks(object.Hash{}, 1000)
 			if err != nil || len(all) < 250 || len(order) != len(all) || len(visited) != len(all) {

@@ -20,8 +20,8 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
-// must makes n changes of all keys and returns what p then holds.
-func (p *powered) must(t *testing.T, r *rand.Rand, first uint64, n int) map[int]uint64 {
+// commitAll makes n changes of all keys and returns what p then holds.
+func (p *powered) commitAll(t *testing.T, r *rand.Rand, first uint64, n int) map[int]uint64 {
 	t.Helper()
 	want := map[int]uint64{}
 	for i := range n {
@@ -62,7 +62,7 @@ func TestPowerFailsAtEachStepOfACheckpoint(t *testing.T) {
 	steps := 0
 	for ; !done; steps++ {
 		p := begin(t, t.TempDir())
-		want := p.must(t, r, 1, 30)
+		want := p.commitAll(t, r, 1, 30)
 		p.disk.FailAfter(steps)
 		err := p.Checkpoint()
 		if done = err == nil; !done && !errors.Is(err, journaltest.ErrPower) {
@@ -83,7 +83,7 @@ func TestPowerFailsAtEachStepOfACheckpoint(t *testing.T) {
 func TestDamagedLogOfTheStore(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 1))
 	p := begin(t, t.TempDir())
-	want := p.must(t, r, 1, 1500)
+	want := p.commitAll(t, r, 1, 1500)
 	if err := p.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestCheckpointIsNotedAfterTheSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := &powered{Store: j, base: base}
-	p.must(t, rand.New(rand.NewPCG(1, 1)), 1, 20)
+	p.commitAll(t, rand.New(rand.NewPCG(1, 1)), 1, 20)
 	before := j.Kept()
 	if err := j.Checkpoint(); err != nil {
 		t.Fatal(err)
@@ -314,7 +314,7 @@ func checkFault(t *testing.T, arm func(*faults), kind fault.Kind, persists bool)
 	f := &faults{persists: persists}
 	p := faulty(t, dir, f)
 	r := rand.New(rand.NewPCG(3, 4))
-	want := p.must(t, r, 1, 25)
+	want := p.commitAll(t, r, 1, 25)
 	arm(f)
 	var b kv.Batch
 	for k := range 3 { // none of these has a body: the fault meets the commit
@@ -329,7 +329,7 @@ func checkFault(t *testing.T, arm func(*faults), kind fault.Kind, persists bool)
 			t.Errorf("a commit after one that may have happened: %v", err)
 		}
 	} else {
-		for k, v := range p.must(t, r, 100, 5) {
+		for k, v := range p.commitAll(t, r, 100, 5) {
 			want[k] = v
 		}
 	}
@@ -353,7 +353,7 @@ func checkFault(t *testing.T, arm func(*faults), kind fault.Kind, persists bool)
 	if err != nil || found != 0 && (found != 3 || kind == fault.StorageFull) {
 		t.Errorf("%d of 3 changes of the failed commit are there, %v", found, err)
 	}
-	for k, v := range p.must(t, r, 200, 5) {
+	for k, v := range p.commitAll(t, r, 200, 5) {
 		want[k] = v
 	}
 	p.expect(t, want)
@@ -365,7 +365,7 @@ func checkFault(t *testing.T, arm func(*faults), kind fault.Kind, persists bool)
 func TestNoCheckpointSkipsACommit(t *testing.T) {
 	dir, f := t.TempDir(), new(faults)
 	p := faulty(t, dir, f)
-	p.must(t, rand.New(rand.NewPCG(3, 4)), 1, 25)
+	p.commitAll(t, rand.New(rand.NewPCG(3, 4)), 1, 25)
 	f.commit.Store(true)
 	var b kv.Batch
 	b.Set([]byte("x"), []byte("x"))
@@ -404,7 +404,7 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 			dir := t.TempDir()
 			f := new(faults)
 			p := faulty(t, dir, f)
-			p.must(t, r, 1, 60)
+			p.commitAll(t, r, 1, 60)
 			// As a process that is killed: no last checkpoint.
 			if err := errors.Join(p.Log().Close(), p.base.Close()); err != nil {
 				t.Fatal(err)
@@ -427,7 +427,7 @@ func TestLostRecordsAreNoticed(t *testing.T) {
 			if p, err = start(t, dir, -1, restored); err != nil {
 				t.Fatal(err)
 			}
-			want := p.must(t, r, 100, 60)
+			want := p.commitAll(t, r, 100, 60)
 			if err := errors.Join(p.Log().Close(), p.base.Close()); err != nil { // killed again
 				t.Fatal(err)
 			}
@@ -454,7 +454,7 @@ func TestWithoutSync(t *testing.T) {
 	dir := t.TempDir()
 	r := rand.New(rand.NewPCG(8, 9))
 	p := faulty(t, dir, new(faults))
-	p.must(t, r, 1, 10)
+	p.commitAll(t, r, 1, 10)
 	if err := errors.Join(p.Log().Close(), p.base.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -476,7 +476,7 @@ func TestWithoutSync(t *testing.T) {
 		t.Errorf("%d bytes were written to the journal", after-before)
 	}
 	p = &powered{Store: j, base: base}
-	want := p.must(t, r, 100, 60)
+	want := p.commitAll(t, r, 100, 60)
 	if err := errors.Join(j.Log().Close(), base.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -522,7 +522,7 @@ func TestBefore(t *testing.T) {
 	}
 	p := begin(t, dir)
 	p.expect(t, want)
-	for k, v := range p.must(t, r, 100, 20) {
+	for k, v := range p.commitAll(t, r, 100, 20) {
 		want[k] = v
 	}
 	p = begin(t, p.end(t, r))
