@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Fetches the clients, proxies and libraries that the end-to-end tests use into .tools, unless they
-# are installed. It needs no privileges and changes nothing outside the checkout and the package
-# managers' caches. A test skips if its program could not be fetched. HANGAR_TEST_ALL_CLIENTS=yes
-# adds the large clients.
+# Fetches the clients, proxies and libraries of the end-to-end tests into .tools. Clients have
+# pinned versions, whatever the machine has installed. It needs no privileges and changes nothing
+# outside the checkout and the package managers' caches. A test skips if its program could not be
+# fetched. HANGAR_TEST_ALL_CLIENTS=yes adds the large clients.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tools=$(dirname "$here")/.tools
@@ -36,22 +36,33 @@ from_apt() {
 }
 
 from_pip() {
-	python3 -m venv "$tools/python/$1" >/dev/null &&
+	python3 -m venv --clear "$tools/python/$1" >/dev/null &&
 		"$tools/python/$1/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: "$2" &&
 		ln -sf "../python/$1/bin/$1" "$tools/bin/$1"
 }
 
-# fetch METHOD PROGRAM [PACKAGE]
-fetch() {
-	has "$2" && return
-	echo "Fetching $2 into .tools"
-	"$@" || echo "The tests with $2 are skipped: it could not be fetched. Install it to run them."
+from_conda() { "$here/clients/conda.sh" "$2" "$1"; }
+
+# pin METHOD PROGRAM PACKAGE installs exactly that version of a program, or none.
+pin() {
+	local stamp=$tools/bin/.$2.version
+	[ -x "$tools/bin/$2" ] && [ "$(cat "$stamp" 2>/dev/null)" = "$3" ] && return
+	echo "Fetching $3 into .tools"
+	rm -f "$tools/bin/$2" "$stamp"
+	if "$@"; then
+		echo "$3" >"$stamp"
+	else
+		echo "The tests with $2 are skipped: fetching it needs ${needs[$1]}, and access to the registry."
+	fi
 }
 
-fetch from_pip aws awscli==1.46.2
-fetch from_pip s3cmd s3cmd==2.4.0
-for program in rclone restic prometheus promtool nginx caddy; do
-	fetch from_apt "$program"
+declare -A needs=([from_pip]="Python with venv" [from_conda]=micromamba)
+pin from_pip aws awscli==1.46.2
+pin from_pip s3cmd s3cmd==2.4.0
+pin from_conda rclone rclone=1.73.3
+pin from_conda restic restic=0.18.1
+for program in prometheus promtool nginx caddy; do
+	has "$program" || from_apt "$program" || echo "The tests with $program are skipped: install it to run them."
 done
 for program in chromium curl duplicity; do
 	has "$program" || echo "The tests with $program are skipped: install it to run them."
@@ -62,5 +73,6 @@ if [ ! -x "$tools/haproxy/usr/sbin/haproxy" ]; then
 fi
 
 for install in "$here"/clients/*/install.sh; do
-	"$install" ${HANGAR_TEST_ALL_CLIENTS:+all}
+	"$install" ${HANGAR_TEST_ALL_CLIENTS:+all} ||
+		echo "Some tests with the clients of $(dirname "$install") are skipped: the installation failed, see above."
 done

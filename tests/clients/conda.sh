@@ -4,7 +4,7 @@
 set -euo pipefail
 bin=$(cd "$(dirname "$0")/../.." && pwd)/.tools/bin
 command -v micromamba >/dev/null
-echo "Fetching $1 from conda-forge into .tools, for the tests only"
+echo "Downloading $1 from conda-forge, for the tests only"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 if ! micromamba create --quiet --yes --no-deps --prefix "$work/env" --override-channels --channel conda-forge "$1" >"$work/log" 2>&1; then

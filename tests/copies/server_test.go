@@ -121,8 +121,7 @@ func (l *lab) startServer(name string, env ...string) *server {
 func (s *server) path(name string) string { return filepath.Join(s.dir, s.name+"-"+name) }
 
 func (s *server) environ(more ...string) []string {
-	inherited := slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "HANGAR_") })
-	return slices.Concat(inherited, harness.ClientEnv(s.dir, s.s3URL), []string{"HANGAR_ADMIN_TOKEN=" + harness.AdminToken, "XDG_STATE_HOME=" + s.path("state")}, more)
+	return slices.Concat(harness.Environ(), harness.ClientEnv(s.dir, s.s3URL), []string{"HANGAR_ADMIN_TOKEN=" + harness.AdminToken, "XDG_STATE_HOME=" + s.path("state")}, more)
 }
 
 // launch starts the server process, without waiting until the server is ready.

@@ -20,12 +20,16 @@ import (
 
 func TestAWSCLI(t *testing.T) {
 	t.Parallel()
+	harness.EachVersion(t, "aws", testAWSCLI)
+}
+
+func testAWSCLI(t *testing.T, program string) {
 	s := sharedServer(t)
 	home := t.TempDir()
 	env := harness.ClientEnv(home, s.S3)
 	aws := func(args ...string) string {
 		t.Helper()
-		return harness.Command(t, env, "aws", append([]string{"--endpoint-url", s.S3}, args...)...)
+		return harness.Command(t, env, program, append([]string{"--endpoint-url", s.S3}, args...)...)
 	}
 	small, large := filepath.Join(home, "small.txt"), filepath.Join(home, "large.bin")
 	writeFile(t, small, []byte("hello hangar\n"))
@@ -95,21 +99,13 @@ func TestK2VByBotocore(t *testing.T) {
 	python(t, "testdata/k2v_client.py", append(harness.ClientEnv(t.TempDir(), s.S3), "K2V="+s.K2V, "K2V_BUCKET="+newBucket(t, s))...)
 }
 
-// python runs a script with boto3.
+// python runs a script with the pinned boto3.
 func python(t *testing.T, script string, env ...string) {
 	t.Helper()
-	python := ""
-	for _, p := range []string{"python3", "/usr/bin/python3", "../../.tools/python/quick/bin/python"} {
-		if exec.Command(p, "-c", "import boto3").Run() == nil {
-			python = p
-			break
-		}
-	}
-	if python == "" {
-		t.Skip("boto3 is not installed: run `make clients`")
-	}
-	cmd := exec.Command(python, script)
-	cmd.Env = append(os.Environ(), env...)
+	libraries := filepath.Join(tools, "python", "quick")
+	needLibraries(t, libraries)
+	cmd := exec.Command(filepath.Join(libraries, "bin", "python"), script)
+	cmd.Env = append(harness.Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -119,6 +115,10 @@ func python(t *testing.T, script string, env ...string) {
 
 func TestRcloneSyncAndCheck(t *testing.T) {
 	t.Parallel()
+	harness.EachVersion(t, "rclone", testRcloneSyncAndCheck)
+}
+
+func testRcloneSyncAndCheck(t *testing.T, program string) {
 	s := sharedServer(t)
 	home := t.TempDir()
 	env := harness.ClientEnv(home, s.S3)
@@ -132,54 +132,58 @@ func TestRcloneSyncAndCheck(t *testing.T) {
 		writeFile(t, filepath.Join(tree, fmt.Sprintf("d%02d", i%40), fmt.Sprintf("file %04d ä.dat", i)), content(uint64(i), size))
 	}
 	remote := "hangar:" + harness.Bucket + "/rclone"
-	harness.Command(t, env, "rclone", "sync", tree, remote, "--transfers", "8")
-	harness.Command(t, env, "rclone", "check", tree, remote)
-	harness.Command(t, env, "rclone", "check", "--download", tree, remote)
+	harness.Command(t, env, program, "sync", tree, remote, "--transfers", "8")
+	harness.Command(t, env, program, "check", tree, remote)
+	harness.Command(t, env, program, "check", "--download", tree, remote)
 	// A second sync finds nothing to do; a deletion is carried over.
 	if err := os.RemoveAll(filepath.Join(tree, "d07")); err != nil {
 		t.Fatal(err)
 	}
-	harness.Command(t, env, "rclone", "sync", tree, remote)
-	harness.Command(t, env, "rclone", "check", tree, remote)
-	if out := harness.Command(t, env, "rclone", "size", "--json", remote); !strings.Contains(out, fmt.Sprintf(`"count":%d,`, files-files/40)) {
+	harness.Command(t, env, program, "sync", tree, remote)
+	harness.Command(t, env, program, "check", tree, remote)
+	if out := harness.Command(t, env, program, "size", "--json", remote); !strings.Contains(out, fmt.Sprintf(`"count":%d,`, files-files/40)) {
 		t.Fatalf("size printed %q", out)
 	}
-	harness.Command(t, env, "rclone", "purge", remote)
+	harness.Command(t, env, program, "purge", remote)
 
 	kept := "hangar:" + newBucket(t, s)
-	harness.Command(t, env, "rclone", "backend", "versioning", kept, "Enabled")
+	harness.Command(t, env, program, "backend", "versioning", kept, "Enabled")
 	file := filepath.Join(t.TempDir(), "f")
 	for _, body := range []string{"one", "two"} {
 		writeFile(t, file, []byte(body))
-		harness.Command(t, env, "rclone", "copyto", file, kept+"/f")
+		harness.Command(t, env, program, "copyto", file, kept+"/f")
 	}
-	old, _, _ := strings.Cut(harness.Command(t, env, "rclone", "lsf", "--s3-versions", kept, "--include", "f-v*"), "\n")
-	if got := harness.Command(t, env, "rclone", "cat", "--s3-versions", kept+"/"+old); got != "one" {
+	old, _, _ := strings.Cut(harness.Command(t, env, program, "lsf", "--s3-versions", kept, "--include", "f-v*"), "\n")
+	if got := harness.Command(t, env, program, "cat", "--s3-versions", kept+"/"+old); got != "one" {
 		t.Errorf("the old version is %q", got)
 	}
 }
 
 func TestRestic(t *testing.T) {
 	t.Parallel()
+	harness.EachVersion(t, "restic", testRestic)
+}
+
+func testRestic(t *testing.T, program string) {
 	s := sharedServer(t)
 	home := t.TempDir()
-	env := append(harness.ClientEnv(home, s.S3), "RESTIC_REPOSITORY=s3:"+s.S3+"/"+harness.Bucket+"/restic")
+	env := append(harness.ClientEnv(home, s.S3), "RESTIC_REPOSITORY=s3:"+s.S3+"/"+newBucket(t, s)+"/restic")
 	src := filepath.Join(home, "src")
 	for i := range 60 {
 		writeFile(t, filepath.Join(src, fmt.Sprint("f", i)), content(uint64(i), 200_000))
 	}
-	harness.Command(t, env, "restic", "init")
-	harness.Command(t, env, "restic", "backup", src)
+	harness.Command(t, env, program, "init")
+	harness.Command(t, env, program, "backup", src)
 	writeFile(t, filepath.Join(src, "f1"), []byte("changed"))
-	harness.Command(t, env, "restic", "backup", src)
-	harness.Command(t, env, "restic", "check", "--read-data")
+	harness.Command(t, env, program, "backup", src)
+	harness.Command(t, env, program, "check", "--read-data")
 	target := filepath.Join(home, "restored")
-	harness.Command(t, env, "restic", "restore", "latest", "--target", target)
+	harness.Command(t, env, program, "restore", "latest", "--target", target)
 	for i := range 60 {
 		same(t, filepath.Join(src, fmt.Sprint("f", i)), filepath.Join(target, src, fmt.Sprint("f", i)))
 	}
-	harness.Command(t, env, "restic", "forget", "--keep-last", "1", "--prune")
-	harness.Command(t, env, "restic", "check", "--read-data")
+	harness.Command(t, env, program, "forget", "--keep-last", "1", "--prune")
+	harness.Command(t, env, program, "check", "--read-data")
 }
 
 func TestDuplicity(t *testing.T) {

@@ -27,11 +27,7 @@ import (
 func hangarK2V(ctx context.Context, t *testing.T, s *harness.Server, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(ctx, harness.Bin(t, "hangar"), append([]string{"k2v", "--data", s.Dir}, args...)...)
-	for _, e := range os.Environ() {
-		if !strings.HasPrefix(e, "AWS_") && !strings.HasPrefix(e, "HANGAR_K2V") {
-			cmd.Env = append(cmd.Env, e)
-		}
-	}
+	cmd.Env = harness.Environ()
 	return cmd
 }
 

@@ -26,10 +26,10 @@ func onlyWithAllClients(t *testing.T) {
 	}
 }
 
-// needLibraries skips the test if the library directory does not exist.
+// needLibraries skips the test unless the installation into a directory has completed.
 func needLibraries(t *testing.T, folder string) {
 	t.Helper()
-	if _, err := os.Stat(folder); err != nil {
+	if _, err := os.Stat(filepath.Join(folder, "made-from")); err != nil {
 		t.Skip("its libraries are not installed: run `make clients`")
 	}
 }

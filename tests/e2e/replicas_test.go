@@ -224,7 +224,7 @@ func TestImportBesideReplication(t *testing.T) {
 	copyAll := func(more ...string) {
 		t.Helper()
 		out, err := harness.TryCommand(t, []string{
-			"AWS_ACCESS_KEY_ID=minioadmin", "AWS_SECRET_ACCESS_KEY=minioadmin", "AWS_CA_BUNDLE=",
+			"AWS_ACCESS_KEY_ID=minioadmin", "AWS_SECRET_ACCESS_KEY=minioadmin",
 			"HANGAR_ADMIN_ENDPOINT=" + m.hangar.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
 		}, harness.Bin(t, "hangar"), append([]string{"import", *m.from.Options().BaseEndpoint, m.bucket, "--s3", m.hangar.S3, "--accept-missing"}, more...)...)
 		if err != nil {

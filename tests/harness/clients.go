@@ -3,10 +3,8 @@ package harness
 import (
 	"context"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -32,7 +30,7 @@ func ClientEnv(home, endpoint string) []string {
 		"HOME=" + home,
 		"AWS_ACCESS_KEY_ID=" + AccessKey, "AWS_SECRET_ACCESS_KEY=" + SecretKey,
 		"AWS_DEFAULT_REGION=" + Region, "AWS_REGION=" + Region,
-		"AWS_CA_BUNDLE=", "AWS_ENDPOINT_URL=" + endpoint, "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_ENDPOINT_URL=" + endpoint, "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_CONFIG_FILE=" + filepath.Join(home, "aws-config"),
 		"AWS_SHARED_CREDENTIALS_FILE=" + filepath.Join(home, "aws-credentials"),
 		"RCLONE_CONFIG=" + filepath.Join(home, "rclone.conf"),
@@ -47,11 +45,9 @@ func ClientEnv(home, endpoint string) []string {
 // BareEnv is the whole environment of somebody who was given an endpoint and keys and
 // has set nothing else, the region least of all.
 func BareEnv(home, endpoint string) []string {
-	env := slices.DeleteFunc(Environ(), func(v string) bool { return strings.HasPrefix(v, "AWS_") })
-	return append(env,
+	return append(Environ(),
 		"HOME="+home, "TMPDIR="+home,
 		"AWS_ACCESS_KEY_ID="+AccessKey, "AWS_SECRET_ACCESS_KEY="+SecretKey, "AWS_ENDPOINT_URL="+endpoint,
-		"AWS_EC2_METADATA_DISABLED=true", // nor does anybody look for a cloud around this machine
 	)
 }
 
@@ -77,27 +73,6 @@ func TryCommand(t testing.TB, env []string, name string, args ...string) (string
 		return out.String(), &CommandError{Err: err, Stderr: errs.String()}
 	}
 	return out.String(), nil
-}
-
-// Program returns the path of an installed program, and skips the test if there is none.
-func Program(t testing.TB, name string) string {
-	t.Helper()
-	path, err := installed(name)
-	if err != nil {
-		t.Skipf("%s is not installed: run `make clients`, or install it yourself", name)
-	}
-	return path
-}
-
-// installed prefers the distribution's clients to shims of version managers,
-// which may point nowhere.
-func installed(name string) (string, error) {
-	if path := filepath.Join("/usr/bin", name); name != "python3" {
-		if _, err := os.Stat(path); err == nil {
-			return path, nil
-		}
-	}
-	return exec.LookPath(name)
 }
 
 // CommandError is the failure of a client.

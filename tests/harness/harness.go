@@ -15,8 +15,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -210,12 +208,6 @@ type Process struct {
 
 	mu  sync.Mutex
 	out bytes.Buffer
-}
-
-// Environ is the environment of the test without HANGAR_ variables. Those are meant for the
-// tests or for the developer's own server, and Hangar refuses the ones that it does not know.
-func Environ() []string {
-	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "HANGAR_") })
 }
 
 // Run starts a program with env added to the environment. Its output is

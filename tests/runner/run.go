@@ -63,6 +63,9 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 	if err := useScratch(o.scratch, r); err != nil {
 		return err
 	}
+	if err := unsetAWSSettings(); err != nil {
+		return err
+	}
 	stopLoad, err := startLoad(o.load)
 	if err != nil {
 		return err
@@ -90,6 +93,21 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 		return errTestsFailed
 	}
 	return nil
+}
+
+// unsetAWSSettings keeps the user's AWS profile, keys and endpoints from the tests, many of which
+// use the SDK in their own process.
+func unsetAWSSettings() error {
+	for _, v := range os.Environ() {
+		name, _, _ := strings.Cut(v, "=")
+		if !strings.HasPrefix(name, "AWS_") {
+			continue
+		}
+		if err := os.Unsetenv(name); err != nil {
+			return err
+		}
+	}
+	return os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 }
 
 // run calls go test and passes its events to the report.

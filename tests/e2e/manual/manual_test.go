@@ -192,12 +192,8 @@ func path(t *testing.T) string {
 	dir := t.TempDir()
 	found := []string{harness.Bin(t, "hangar"), harness.Bin(t, "meta"), harness.Bin(t, "blocks")}
 	for _, name := range programs {
-		// Prefer the distribution's binaries: the shims of version managers need the full PATH.
-		for _, candidate := range []string{"/usr/bin/" + name, name} {
-			if program, err := exec.LookPath(candidate); err == nil {
-				found = append(found, program)
-				break
-			}
+		if program, ok := harness.FindProgram(t, name); ok {
+			found = append(found, program)
 		}
 	}
 	for _, program := range found {
