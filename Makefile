@@ -90,6 +90,11 @@ DEPLOY := tests/observability:./... tests/kubernetes:./... deploy/images:./...
 # The consistency tests run alone: their clusters under load would starve any test beside them.
 SYSTEM := tests:./consistency/...,-parallel=4 \
 	tests:./e2e/...,./geo,./drills/...,./features,./install,./upgrade,./copies,./stores,./harness/...,-p=2,-parallel=4
+# The system tests of make test: S3 and K2V with Go clients, killed nodes, and stored data of releases.
+CORE_FILES := $(addprefix tests/,e2e/sdk_test.go e2e/k2vclient_test.go e2e/cluster_test.go e2e/durability_test.go upgrade/stored_test.go)
+CORE        = ^($(shell grep -ho '^func Test[A-Za-z0-9_]*' $(CORE_FILES) | cut -c6- | paste -sd'|' -))$$
+# Unit tests that skip in make test unless a message broker or a file system's tools are installed.
+WITH_PROGRAMS := .:./services/admin/internal/notify/target,./shared/disk/freespace
 
 runner:
 	@$(GO) build -o $(RUNNER) ./tests/runner
@@ -102,16 +107,19 @@ unit: runner ## the quick loop: unit tests; unchanged packages are not run again
 	@$(QUICK) $(UNIT) -- -vet=off -short
 
 ifeq ($(HOST_OS),Linux)
-test: test-tools ## unit tests, then real processes with real clients, faults and upgrades
-	@$(QUICK) $(UNIT) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m
+test: build runner ## unit and simulation tests, then real processes with Go clients; needs only Go, make and git
+	@$(QUICK) $(UNIT) 'tests:./e2e,./upgrade,-p=1,-parallel=2,-run=$(CORE)' $(FRESH) -short -timeout=20m
 else
 test: runner
 	@$(TEST) $(UNIT) $(FRESH) -short -timeout=20m
-	@echo 'Skipped on $(HOST_OS): the system and deployment tests. They need Linux, for /proc, network namespaces and the clients from Debian.'
+	@echo 'Skipped on $(HOST_OS): the tests with real processes, which need Linux.'
 endif
 
+test-full: test-tools ## the suites that make test leaves out: foreign clients, the browser, faults, drills and upgrades
+	@$(QUICK) $(WITH_PROGRAMS) $(DEPLOY) $(SYSTEM) $(FRESH) -short -timeout=20m '-skip=$(CORE)'
+
 test-all: export HANGAR_TEST_ALL_CLIENTS := yes
-test-all: test-tools peers ## make test in its long form with all clients, then compose-test; takes hours, needs root and Docker
+test-all: test-tools peers ## make test and test-full in their long form with all clients, then compose-test; takes hours, needs root and Docker
 	@HANGAR_LONG=1 $(TEST) $(UNIT) $(DEPLOY) $(SYSTEM) $(FRESH) -timeout=4h
 	@$(MAKE) --no-print-directory compose-test
 
@@ -130,11 +138,13 @@ race: runner ## unit tests with the race detector
 	$(SAY) "Unit tests with the race detector"
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) $(UNITS) $(FRESH) -race -short -p=2 -parallel=1 -timeout=20m
 
-FUZZTIME ?= 10m
-fuzz: ## fuzz each parser of untrusted input for FUZZTIME, with a budget for CPU time and allocation
-	@git grep -o '^func Fuzz[A-Za-z0-9]*Cost' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
-		$(GO) test ./$$(dirname $$file) -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || exit 1; \
-	done
+FUZZTIME ?= 1m
+fuzz: ## run every fuzz target for FUZZTIME; RUN=PATTERN selects targets by file or name
+	@failed=; while IFS=': ' read -r file _ name; do \
+		echo "$$name in $$(dirname $$file)"; \
+		$(GO) test -vet=off ./$$(dirname $$file) -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) || failed+=" $$file:$$name"; \
+	done < <(grep -roE --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' client internal services shared | grep -E '$(or $(RUN),.)' | sort); \
+	[ -z "$$failed" ] || { echo "Failed:$$failed"; exit 1; }
 
 ##@ Test one area
 e2e: runner build clients ## real processes and real clients, also in zones that are far apart
@@ -283,10 +293,15 @@ tidy: ## check go.mod files and the rules for imports
 	@cd tests && $(GO) test -count=1 ./tidy/...
 
 # What git needs to find Hangar's modules in this very checkout.
-FROM_HERE := GOPRIVATE=hangar.example GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0='url.$(CURDIR).insteadOf' GIT_CONFIG_VALUE_0=https://hangar.example/hangar
+FROM_HERE = GOPRIVATE=hangar.example GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0='url.$(shell tests/origin.sh).insteadOf' GIT_CONFIG_VALUE_0=https://hangar.example/hangar
 
 pin: ## after a committed change of client/: let go.mod name that commit
 	@export GOWORK=off $(FROM_HERE); $(GO) get hangar.example/hangar.git/client@$$(git log -1 --format=%H -- client) && $(GO) mod tidy
+
+proto: ## generate the Go code of the .proto files; needs protoc
+	@command -v protoc >/dev/null || { echo 'Install protoc, for example with: apt-get install protobuf-compiler'; exit 1; }
+	@$(GO) build -o $(TOOLS)/ google.golang.org/protobuf/cmd/protoc-gen-go
+	@$(GO) generate -run protoc ./shared/...
 
 ##@ Documentation
 pictures: build ## take the screenshots in docs/images from a running cluster; needs Chromium
@@ -363,8 +378,8 @@ images: ## container images and the Helm chart in bin/packages; PUSH=registry.ex
 	$(SAY) "Container images (some minutes for each processor the first time)"
 	@GO=$(GO) VERSION='$(PACKAGE_VERSION)' OUT=$(BIN)/packages PUSH='$(PUSH)' deploy/images/build.sh $(filter-out armv7,$(PROCESSORS))
 
-release-test: clients released ## make test with the version of Go that builds releases
-	@GOTOOLCHAIN=$(RELEASE_GO) $(MAKE) --no-print-directory test
+release-test: clients released ## make test and test-full with the version of Go that builds releases
+	@GOTOOLCHAIN=$(RELEASE_GO) $(MAKE) --no-print-directory test test-full
 
 release: ## build a reproducible release in bin/release: archives, packages, images, chart, SBOMs and checksums; PROCESSORS and SYSTEMS as for packages
 	$(SAY) "Release (some minutes for each platform the first time)"

@@ -20,7 +20,7 @@ jobs:
           - upgrades
           - clients-test
           - release-test
-          - fuzz FUZZTIME=5m
+          - fuzz FUZZTIME=3m
           - vulnerabilities
     uses: ./.github/workflows/ci.yml
     with:
