@@ -122,17 +122,21 @@ type Act struct {
 	// Action, Key and Facts are what policies judge: see policy.Request.
 	Action, Key string
 	Facts       func(key string) []string
+	// Resource, if not nil, takes the place of Facts.
+	Resource Resource
 	// MinIOAction is that of policy.Request.
 	MinIOAction string
 }
 
-// Ask is what a request wants of a bucket. Need, Action, Key, Facts and MinIOAction are its first act.
+// Ask is what a request wants of a bucket. Need, Action, Key, Facts, Resource and MinIOAction are
+// its first act.
 type Ask struct {
 	// Bucket is the name that the request has for it.
 	Bucket      string
 	Need        Need
 	Action, Key string
 	Facts       func(key string) []string
+	Resource    Resource
 	MinIOAction string
 	// Also are the further acts that the request consists of. Each is judged as if nothing
 	// else were asked for.

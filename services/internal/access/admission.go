@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -30,19 +31,11 @@ type Source struct {
 	Used func(keyID string, generation int64)
 }
 
-// mostGrants is how many buckets a request is about: that of the object, and of
-// the one it is copied from.
-const mostGrants = 2
-
 // Admission is what one request was let in by. It can be asked again later, by
 // newer control state: the same key must have the same rights on the same
 // buckets. Grants are taken by one goroutine, before the operations that rest on
 // them; Current is safe for concurrent use.
 type Admission struct {
-	// FactErr, if not nil, holds the error of a failed lookup for a policy condition. After such a
-	// failure, changed permissions cannot be evaluated, and Current returns Unavailable.
-	FactErr *atomic.Pointer[error]
-
 	from Source
 	now  func() time.Time
 	view Directory // by which it was given
@@ -58,6 +51,8 @@ type Admission struct {
 	// until is when the credentials expire, as last seen, in Unix nanoseconds.
 	// Expiry is no change of the control state.
 	until atomic.Int64
+	// outlastsSession is set by OutlastSession.
+	outlastsSession bool
 }
 
 // grant is a right that was given.
@@ -115,16 +110,39 @@ func (a *Admission) Bucket(ctx context.Context, ask Ask) (*catalog.Bucket, error
 	if err != nil {
 		return nil, err
 	}
-	if len(a.grants) == mostGrants {
-		return nil, fault.New(fault.Internal, "a request about more than %d buckets", mostGrants)
-	}
-	a.grants = append(a.grants, a.granted(ask, b))
+	a.addGrant(ask, b)
 	return b, nil
 }
 
-func (a *Admission) granted(ask Ask, b *catalog.Bucket) grant {
-	return grant{ask: ask, id: b.ID, bucket: b, names: namesOf(a.view, b, a.key, a.who.Limit, ask.Bucket)}
+// Optional is like Bucket for a permission without which the request can go on. A denial is no
+// error, and does not wait for newer control state.
+func (a *Admission) Optional(ask Ask) (granted bool, err error) {
+	ask.seen = a.seen
+	b, err := Bucket(a.view, a.key, a.who.Limit, &ask)
+	if fault.Is(err, fault.Denied) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+
+	a.addGrant(ask, b)
+	return true, nil
 }
+
+// addGrant records a permission that a.view gives. If Current has confirmed a newer revision since,
+// its next call evaluates the grants again.
+func (a *Admission) addGrant(ask Ask, b *catalog.Bucket) {
+	a.grants = append(a.grants, grant{ask: ask, id: b.ID, bucket: b, names: namesOf(a.view, b, a.key, a.who.Limit, ask.Bucket)})
+
+	revision, _ := a.view.AsOf()
+	a.held.Store(min(revision, a.held.Load()))
+}
+
+// OutlastSession lets the request continue after its temporary credentials expire. It still ends if
+// a permission is revoked, or if the key that issued the credentials expires, is deleted or is
+// rotated. OutlastSession must not run concurrently with Current.
+func (a *Admission) OutlastSession() { a.outlastsSession = true }
 
 // Object gives a right on one object more of the bucket that was asked about first, with
 // Each: to do all of acts. Errors: Denied.
@@ -134,12 +152,13 @@ func (a *Admission) Object(ctx context.Context, acts ...Act) error {
 	}
 	one := a.grants[0].ask
 	one.Each, one.Need, one.Action, one.Key, one.Facts, one.Also = false, acts[0].Need, acts[0].Action, acts[0].Key, acts[0].Facts, acts[1:]
+	one.Resource = acts[0].Resource
 	one.MinIOAction = acts[0].MinIOAction
 	b, err := Decide(ctx, a.from, &a.view, func(v Directory) (*catalog.Bucket, error) { return Bucket(v, a.key, a.who.Limit, &one) })
 	if err != nil {
 		return err
 	}
-	a.grants = append(a.grants, a.granted(one, b))
+	a.addGrant(one, b)
 	return nil
 }
 
@@ -147,7 +166,7 @@ func (a *Admission) Object(ctx context.Context, acts ...Act) error {
 // holds as long as the rights on these do, whatever becomes of the others. a must not be
 // given more rights meanwhile; parts of it may be, beside each other.
 func (a *Admission) Part() *Admission {
-	p := &Admission{FactErr: a.FactErr, from: a.from, now: a.now, view: a.view, who: a.who, key: a.key, seen: a.seen, generation: a.generation, grants: slices.Clone(a.grants[:1])}
+	p := &Admission{from: a.from, now: a.now, view: a.view, who: a.who, key: a.key, seen: a.seen, generation: a.generation, grants: slices.Clone(a.grants[:1])}
 	p.held.Store(a.held.Load())
 	p.until.Store(a.until.Load())
 	return p
@@ -163,12 +182,15 @@ func (a *Admission) Service(ctx context.Context, ask Ask) error {
 			return struct{}{}, WithReason(errDenied, "an admin token cannot list or create buckets through S3")
 		}
 		k := v.Key(a.key.ID)
-		for _, act := range append([]Act{{Action: ask.Action, Facts: ask.Facts}}, ask.Also...) {
-			r := policy.Request{Action: act.Action, MinIOAction: act.MinIOAction, Principal: a.key.ID, Facts: act.Facts, Seen: a.seen}
-			if ask.Bucket != "" {
-				r.Buckets = []string{ask.Bucket}
-			}
-			if why := decideService(k, a.who.Limit, &ask, &r); why.refused() {
+		for _, act := range append([]Act{{Action: ask.Action, Facts: ask.Facts, Resource: ask.Resource}}, ask.Also...) {
+			why := act.evaluate(func(facts func(string) []string) refusal {
+				r := policy.Request{Action: act.Action, MinIOAction: act.MinIOAction, Principal: a.key.ID, Facts: facts, Seen: a.seen}
+				if ask.Bucket != "" {
+					r.Buckets = []string{ask.Bucket}
+				}
+				return decideService(k, a.who.Limit, &ask, &r)
+			})
+			if why.refused() {
 				why.action = act.Action
 				return struct{}{}, why.asError(a.key)
 			}
@@ -178,7 +200,8 @@ func (a *Admission) Service(ctx context.Context, ask Ask) error {
 	return err
 }
 
-// May reports whether somebody could do something else as well. It gives no right.
+// May reports whether somebody could do something else as well. It gives no right. A failed lookup
+// counts as a denial.
 func (a *Admission) May(ask Ask) bool {
 	ask.seen = a.seen
 	_, err := Bucket(a.view, a.key, a.who.Limit, &ask)
@@ -217,12 +240,8 @@ func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (cata
 	if changed <= held && held <= revision && !a.expired() {
 		return revision, nil // nothing that it rests on has changed since
 	}
-	_, err := Decide(ctx, a.from, &v, func(v Directory) (struct{}, error) { return struct{}{}, a.check(v) })
-	if fault.Is(err, fault.Unavailable) {
+	if err := a.confirm(ctx, &v, a.check); err != nil {
 		return 0, err
-	}
-	if err != nil {
-		return 0, fault.Wrap(fault.Denied, err, "")
 	}
 	revision, _ = v.AsOf()
 	a.held.Store(revision) // that of another goroutine is as good
@@ -232,14 +251,38 @@ func (a *Admission) Current(ctx context.Context, atLeast catalog.Revision) (cata
 // expired reports whether the credentials have expired since they were last checked.
 func (a *Admission) expired() bool { return a.key != nil && a.now().UnixNano() >= a.until.Load() }
 
-// check asks again for all that was given.
-func (a *Admission) check(v Directory) error {
-	s, err := a.who.standing(v, a.now())
-	if err != nil {
+// confirm runs a check of earlier grants as Decide does. Errors: Unavailable, if the check cannot
+// decide; Denied.
+func (a *Admission) confirm(ctx context.Context, v *Directory, check func(Directory) error) error {
+	_, err := Decide(ctx, a.from, v, func(v Directory) (struct{}, error) { return struct{}{}, check(v) })
+	if err == nil || fault.Is(err, fault.Unavailable) {
 		return err
 	}
-	if s.generation != a.generation {
-		return fault.New(fault.Denied, "the secret of the key has changed")
+	if errors.As(err, new(lookupError)) {
+		return fault.Wrap(fault.Unavailable, err, lookupFailed)
+	}
+	return fault.Wrap(fault.Denied, err, "")
+}
+
+// checkCredentials returns an error if the credentials that signed the request are no longer valid.
+func (a *Admission) checkCredentials(v Directory) (standing, error) {
+	who := a.who
+	if a.outlastsSession {
+		who.Until = time.Time{}
+	}
+
+	s, err := who.standing(v, a.now())
+	if err == nil && s.generation != a.generation {
+		err = fault.New(fault.Denied, "the secret of the key has changed")
+	}
+	return s, err
+}
+
+// check asks again for all that was given.
+func (a *Admission) check(v Directory) error {
+	s, err := a.checkCredentials(v)
+	if err != nil {
+		return err
 	}
 	for i := range a.grants {
 		if err := a.checkOne(v, s.key, s.limit, &a.grants[i]); err != nil {
@@ -254,10 +297,12 @@ func (a *Admission) checkOne(v Directory, k *catalog.Key, limit *policy.Document
 	if b := v.Resolve(k, g.ask.Bucket); b != nil && b == g.bucket && k == a.key && limit == a.who.Limit && slices.Equal(g.names, namesOf(v, b, k, limit, g.ask.Bucket)) {
 		return nil
 	}
+	return g.evaluate(v, k, limit)
+}
+
+// evaluate returns an error unless v gives the same permission on the same bucket.
+func (g *grant) evaluate(v Directory, k *catalog.Key, limit *policy.Document) error {
 	b, err := Bucket(v, k, limit, &g.ask)
-	if a.FactErr != nil && a.FactErr.Load() != nil {
-		return fault.Wrap(fault.Unavailable, *a.FactErr.Load(), "permissions have changed, and a policy condition cannot be evaluated")
-	}
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 // decide evaluates all acts of a request, and returns the first refusal.
 func decide(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Document, ask *Ask) refusal {
 	names := namesOf(v, b, k, limit, ask.Bucket)
-	act := &Act{ask.Need, ask.Action, ask.Key, ask.Facts, ask.MinIOAction}
+	act := new(ask.firstAct())
 	for i := 0; ; i++ {
 		if why := decideAct(v, b, k, limit, ask, act, names); why.refused() || i == len(ask.Also) {
 			why.action = act.Action
@@ -29,25 +29,34 @@ func decideAct(v Directory, b *catalog.Bucket, k *catalog.Key, limit *policy.Doc
 	if ask.Each {
 		return refusal{}
 	}
-	r := policyRequest(b, k, ask, act, names)
+	return act.evaluate(func(facts func(string) []string) refusal {
+		r := policyRequest(b, k, ask, act, names)
+		r.Facts = facts
+		return ask.applyPolicies(why, b, k, limit, act, &r)
+	})
+}
+
+// applyPolicies adds the verdicts of the key's, the bucket's and the session's policy to the
+// decision so far.
+func (ask *Ask) applyPolicies(why refusal, b *catalog.Bucket, k *catalog.Key, limit *policy.Document, act *Act, r *policy.Request) refusal {
 	if k != nil && k.Policy != nil {
-		if why = ask.applyPolicy(why, k.Policy, policyKind(k), &r, ownersOnly(act.Need == Own && !k.Governed())); why.explicit() {
+		if why = ask.applyPolicy(why, k.Policy, policyKind(k), r, ownersOnly(act.Need == Own && !k.Governed())); why.explicit() {
 			return why
 		}
 	}
 	if d := b.Policy; d != nil {
 		if restricted(b) && d.Public() {
-			if why = ask.applyPolicy(why, d, BucketPolicy, &r, policyBlocked); why.explicit() || k == nil {
+			if why = ask.applyPolicy(why, d, BucketPolicy, r, policyBlocked); why.explicit() || k == nil {
 				return why
 			}
 			d = d.WithoutPublic()
 		}
-		why = ask.applyPolicy(why, d, BucketPolicy, &r, ownersOnly(act.Need == Own))
+		why = ask.applyPolicy(why, d, BucketPolicy, r, ownersOnly(act.Need == Own))
 	}
 	if why.refused() {
 		return why
 	}
-	return applyLimit(limit, &r)
+	return applyLimit(limit, r)
 }
 
 func policyRequest(b *catalog.Bucket, k *catalog.Key, ask *Ask, act *Act, names []string) policy.Request {

@@ -35,7 +35,14 @@ func hidesMissing(k *catalog.Key, limit *policy.Document, ask *Ask) bool {
 	if k == nil || ask.Each {
 		return false
 	}
-	r := policy.Request{Action: ask.Action, MinIOAction: ask.MinIOAction, Principal: k.ID, Buckets: []string{ask.Bucket}, Key: ask.Key, Facts: ask.Facts}
-	refuses := func(d *policy.Document) bool { return d.MinIO() && d.Judge(&r) != policy.Allowed }
-	return !k.AllowCreateBucket && refuses(k.Policy) || refuses(limit)
+
+	act := ask.firstAct()
+	return act.evaluate(func(facts func(string) []string) refusal {
+		r := policy.Request{Action: ask.Action, MinIOAction: ask.MinIOAction, Principal: k.ID, Buckets: []string{ask.Bucket}, Key: ask.Key, Facts: facts}
+		refuses := func(d *policy.Document) bool { return d.MinIO() && d.Judge(&r) != policy.Allowed }
+		if !k.AllowCreateBucket && refuses(k.Policy) || refuses(limit) {
+			return refusal{cause: notGranted}
+		}
+		return refusal{}
+	}).refused()
 }

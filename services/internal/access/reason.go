@@ -42,6 +42,7 @@ func (r Rule) String() string {
 // The causes of a refusal.
 const (
 	explicitDeny   = "explicit Deny"
+	lookupFailed   = "a policy condition cannot be evaluated"
 	notGranted     = "no permission, policy or ACL allows it"
 	outsideLimit   = "the session or service account policy does not allow it"
 	needsOwner     = "only the owner permission or an attached policy can allow changes to a bucket"
@@ -53,7 +54,8 @@ const (
 // refusal is the reason why an action is denied. The action is allowed if cause is empty.
 type refusal struct {
 	action, cause string
-	rule          Rule // set for explicitDeny
+	rule          Rule  // set for explicitDeny
+	err           error // set for lookupFailed
 }
 
 func (r refusal) refused() bool  { return r.cause != "" }
@@ -62,6 +64,10 @@ func (r refusal) explicit() bool { return r.cause == explicitDeny }
 var errDenied = fault.New(fault.Denied, "Access Denied")
 
 func (r refusal) asError(k *catalog.Key) error {
+	if r.err != nil {
+		return r.err
+	}
+
 	who := "anonymous"
 	if k != nil {
 		who = k.ID

@@ -246,9 +246,9 @@ func (s *store) Delete(_ context.Context, at objects.Location, _ objects.WriteCo
 }
 
 // DeleteVersions deletes an object once, whatever versions are named.
-func (s *store) DeleteVersions(ctx context.Context, at objects.Location, ids []string, _ bool) []objects.Deleted {
-	_, _ = s.Delete(ctx, at, objects.WriteConditions{}) // which does not fail
-	return make([]objects.Deleted, len(ids))
+func (s *store) DeleteVersions(ctx context.Context, versions []objects.Location, _ bool) []objects.Deleted {
+	_, _ = s.Delete(ctx, versions[0], objects.WriteConditions{}) // which does not fail
+	return make([]objects.Deleted, len(versions))
 }
 
 // ListVersions lists what List does.

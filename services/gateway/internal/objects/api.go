@@ -31,7 +31,7 @@ type Store interface {
 	Delete(ctx context.Context, at Location, cond WriteConditions) (Deleted, error)
 	// DeleteVersions removes versions of one object for good, in one change, and says
 	// what became of each. With bypass a retention in governance mode does not count.
-	DeleteVersions(ctx context.Context, at Location, versions []string, bypass bool) []Deleted
+	DeleteVersions(ctx context.Context, versions []Location, bypass bool) []Deleted
 	// Copy stores a copy of an existing object, sharing its blocks. What was
 	// uploaded in parts becomes one piece: its content is read for that.
 	Copy(ctx context.Context, in CopyInput) (Info, error)
@@ -72,6 +72,8 @@ type Location struct {
 	// VersionID is what clients call the version; empty for the latest one, and where
 	// the bucket has no versions to tell of.
 	VersionID string
+	// Guard, if not nil, must allow the version that an operation finds here. Results have no Guard.
+	Guard Guard
 }
 
 // Deleted is what a deletion did.
@@ -280,10 +282,7 @@ type CopyInput struct {
 	// ReplaceTags is set.
 	Attributes
 	ReplaceTags bool
-	// SeenTags, when set, are the tags by which the copy was allowed. If the source has
-	// others by now, the copy fails with ErrConflict.
-	SeenTags *[]Tag
-	If       WriteConditions
+	If          WriteConditions
 	// Checksum asks for another checksum algorithm than the source has.
 	Checksum ChecksumAlgorithm
 	// SourceSecret is the key that the source was encrypted with, Secret that for the copy.

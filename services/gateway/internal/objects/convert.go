@@ -56,6 +56,7 @@ func bareETag(s string) string { return strings.Trim(strings.TrimSpace(s), `"`) 
 
 // headInfo is what a listing says of an object.
 func (s *Service) headInfo(at Location, h record.ObjectHead) Info {
+	at.Guard = nil
 	tag, _ := s.etag(&h) // without its key there is none to tell
 	info := Info{
 		Location:  at,

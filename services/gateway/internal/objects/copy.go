@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -70,9 +69,6 @@ func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
 		f.body.Metadata, f.head.StorageClass = record.Metadata(metadata), metadata.StorageClass
 		if !in.ReplaceTags {
 			in.Tags = info.Tags
-		}
-		if in.SeenTags != nil && !slices.Equal(*in.SeenTags, info.Tags) {
-			return Info{}, fault.Wrap(fault.Conflict, ErrConflict, "the tags of %q", in.Source.Key)
 		}
 		// A lock is of one version.
 		if f.head.Attributes, err = s.encodeAttributes(in.Target.Bucket, in.Attributes); err != nil {
@@ -170,6 +166,9 @@ func (s *Service) foreseeCopy(ctx context.Context, in CopyInput, size int64) err
 	if !in.If.IsZero() {
 		current, err := s.rows.Get(ctx, key)
 		if err == nil {
+			err = s.authorizeRow(ctx, in.Target, current)
+		}
+		if err == nil {
 			err = s.check(in.If, in.Target.Key, current)
 		}
 		if err != nil {
@@ -224,6 +223,9 @@ func (s *Service) rewrite(ctx context.Context, in CopyInput, f found) (Info, err
 		return Info{}, err
 	}
 	written, err := s.rows.Update(teller.Context(ctx), key, func(current metaapi.Row) (*metaapi.Value, error) {
+		if err := s.authorizeRow(ctx, in.Target, current); err != nil {
+			return nil, err
+		}
 		if err := s.check(in.If, in.Target.Key, current); err != nil {
 			return nil, err
 		}

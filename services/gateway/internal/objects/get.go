@@ -1,7 +1,9 @@
 package objects
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"time"
@@ -47,11 +49,17 @@ func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f
 	} else {
 		err = invalidVersion(at.VersionID)
 	}
+	if errors.Is(err, versions.ErrNoSuchVersion) {
+		return f, cmp.Or(s.authorize(ctx, at, nil), noSuchVersion(at))
+	}
 	if err != nil {
-		return f, translateVersionError(at, err)
+		return f, err
 	}
 	if v == nil {
-		return f, noSuchKey(at.Key)
+		return f, cmp.Or(s.authorize(ctx, at, nil), noSuchKey(at.Key))
+	}
+	if err := s.authorize(ctx, at, &v.ObjectHead); err != nil {
+		return f, err
 	}
 	f = found{row: v.Row, head: v.ObjectHead, latest: v.Latest, storedTags: v.Tags}
 	// Policies judge by tags: a version whose tags do not open is no version without tags.

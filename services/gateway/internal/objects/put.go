@@ -234,10 +234,14 @@ func (s *Service) replace(ctx context.Context, at Location, value *metaapi.Value
 	ctx = teller.Context(ctx)
 	if cond.IsZero() {
 		written, err = s.putBlind(ctx, at, value)
-	} else {
+	}
+	if !cond.IsZero() || errors.Is(err, errNeedsCheck) {
 		written, err = s.rows.Update(ctx, record.ObjectKey(at.Bucket, at.Key), func(current metaapi.Row) (*metaapi.Value, error) {
 			if s.versioning(at.Bucket) != Unversioned {
 				return nil, errGuarded
+			}
+			if err := s.authorizeRow(ctx, at, current); err != nil {
+				return nil, err
 			}
 			return value, s.check(cond, at.Key, current)
 		})

@@ -49,34 +49,48 @@ func (l Location) object() versions.Location { return versions.Location{Bucket: 
 // Unversioned since the write began.
 var errGuarded = fault.New(fault.Unavailable, "versioning was enabled on the bucket during the request")
 
+// errNeedsCheck aborts a write that does not read the object's row, if a policy depends on the tags
+// in that row.
+var errNeedsCheck = fault.New(fault.Unavailable, "a policy began to depend on the object's tags during the request")
+
+// checkBlind returns errGuarded or errNeedsCheck if a write must read the row that it replaces.
+func (s *Service) checkBlind(at Location) error {
+	if s.versioning(at.Bucket) != Unversioned {
+		return errGuarded
+	}
+	if at.needsCheck() {
+		return errNeedsCheck
+	}
+	return nil
+}
+
 // blindAdmission is the authorization of a blind write, which does not read the row that it
-// replaces. The authorization is valid only while the bucket is Unversioned, so a gateway that was
+// replaces. The authorization is valid only while checkBlind passes, so a gateway that was
 // partitioned while versioning was being enabled cannot complete the write.
 type blindAdmission struct {
 	metaapi.Admission
-	s      *Service
-	bucket object.BucketID
+	s  *Service
+	at Location
 }
 
 // Current implements metaapi.Admission.
 func (u *blindAdmission) Current(ctx context.Context, atLeast uint64) (uint64, error) {
 	revision, err := u.Admission.Current(ctx, atLeast)
-	if err == nil && u.s.versioning(u.bucket) != Unversioned {
-		err = errGuarded
+	if err == nil {
+		err = u.s.checkBlind(u.at)
 	}
 	return revision, err
 }
 
-// putBlind overwrites an object's row without reading it. Errors: errGuarded, with nothing written,
-// and the errors of Rows.Put.
+// putBlind overwrites an object's row without reading it. Errors: those of checkBlind, with nothing
+// written, and those of Rows.Put.
 func (s *Service) putBlind(ctx context.Context, at Location, value *metaapi.Value) (metaapi.Written, error) {
-	if s.cfg.Versioning != nil {
-		if s.versioning(at.Bucket) != Unversioned {
-			return metaapi.Written{}, errGuarded
-		}
-		if a := metaapi.AdmissionOf(ctx); a != nil {
-			ctx = metaapi.WithAdmission(ctx, &blindAdmission{a, s, at.Bucket})
-		}
+	if err := s.checkBlind(at); err != nil {
+		return metaapi.Written{}, err
+	}
+
+	if a := metaapi.AdmissionOf(ctx); a != nil {
+		ctx = metaapi.WithAdmission(ctx, &blindAdmission{a, s, at})
 	}
 	return s.rows.Put(ctx, record.ObjectKey(at.Bucket, at.Key), value)
 }
@@ -88,6 +102,9 @@ func (s *Service) change(ctx context.Context, at Location, decide func(*versions
 	var last *versions.Change
 	out, err := s.versions.Update(teller.Context(ctx), at.object(), teller.Deciding(func(c *versions.Change) error {
 		last = c
+		if err := s.authorizeChange(ctx, at, c); err != nil {
+			return err
+		}
 		return decide(c)
 	}))
 	if err != nil {
@@ -218,14 +235,23 @@ func (s *Service) deleteVersion(ctx context.Context, at Location, cond WriteCond
 }
 
 // DeleteVersions implements Store.
-func (s *Service) DeleteVersions(ctx context.Context, at Location, ids []string, bypass bool) []Deleted {
-	all := make([]Deleted, len(ids))
+func (s *Service) DeleteVersions(ctx context.Context, targets []Location, bypass bool) []Deleted {
+	if len(targets) == 0 {
+		return nil
+	}
+
+	at := Location{Bucket: targets[0].Bucket, Key: targets[0].Key}
+	all := make([]Deleted, len(targets))
 	err := checkKey(at.Key)
 	if err == nil {
 		_, err = s.change(ctx, at, func(c *versions.Change) error {
 			changed := false
-			for i, id := range ids {
-				all[i] = removeVersion(c, id, bypass)
+			for i, target := range targets {
+				if err := s.authorizeChange(ctx, target, c); err != nil {
+					all[i] = Deleted{Err: err}
+					continue
+				}
+				all[i] = removeVersion(c, target.VersionID, bypass)
 				changed = changed || all[i].Err == nil && all[i].VersionID != ""
 			}
 			if !changed {
@@ -234,11 +260,11 @@ func (s *Service) DeleteVersions(ctx context.Context, at Location, ids []string,
 			return nil
 		})
 	}
-	for i, id := range ids {
+	for i, target := range targets {
 		if err != nil && !errors.Is(err, errNoChange) {
 			all[i] = Deleted{Err: err}
 		}
-		all[i].VersionID = id
+		all[i].VersionID = target.VersionID
 	}
 	return all
 }

@@ -134,7 +134,7 @@ func TestVersions(t *testing.T) {
 		}
 	}
 	want(large+"2", "")
-	for _, done := range w.DeleteVersions(t.Context(), at(""), []string{second, first, "x"}, false) {
+	for _, done := range w.DeleteVersions(t.Context(), []Location{at(second), at(first), at("x")}, false) {
 		if bad := done.VersionID == "x"; (done.Err != nil) != bad {
 			t.Errorf("%+v", done)
 		}

@@ -12,14 +12,13 @@ import (
 // accessRequest builds the authorization request for the operation, including the additional policy
 // actions that impliedActions lists.
 func (c *caller) accessRequest() access.Ask {
-	c.resource = c.newResource()
+	c.resource = c.newResource(&c.admission)
 	if !c.replicatesMarker() { // a replicated delete marker has a version id, but deletes no version
 		c.resource.version, c.resource.hasVersion = c.query.lookup("versionId")
 	}
-	act := c.resource.act(c.route.op, c.route.need)
-	ask := access.Ask{
-		Bucket: c.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts, Each: c.route.perObject, Also: c.impliedActs(),
-	}
+	ask := c.resource.ask(c.route.op, c.route.need)
+	ask.Each = c.route.perObject
+	ask.Also = c.impliedActs()
 	if c.route.op == listenOp {
 		ask.MinIOAction = "s3:" + listenOp
 	}
@@ -27,9 +26,9 @@ func (c *caller) accessRequest() access.Ask {
 }
 
 // newResource returns the policy resource for the object in the request line.
-func (c *caller) newResource() *policyResource {
+func (c *caller) newResource(admission *access.Admission) *policyResource {
 	ifMatch, _ := c.preconditions()
-	return &policyResource{c: c, at: c.at, etag: factOf(ifMatch)}
+	return &policyResource{c: c, admission: admission, at: c.at, etag: factOf(ifMatch)}
 }
 
 // Prefixes of the condition keys for an object's current tags and for the tags that the request
@@ -38,6 +37,9 @@ const (
 	existingTag = "s3:existingobjecttag/"
 	requestTag  = "s3:requestobjecttag/"
 )
+
+// requestTagKeys is the condition key for the keys of the tags that the request sets.
+const requestTagKeys = "s3:requestobjecttagkeys"
 
 func tagValues(tags []objects.Tag, key string) []string {
 	for _, t := range tags {
@@ -149,15 +151,23 @@ func (c *call) deniedByObjectACL(info *objects.Info, err error) bool {
 func (c *caller) mayLearnMissing(at target) bool {
 	folder := at.key[:strings.LastIndexByte(at.key, '/')+1]
 	for _, prefix := range [...][]string{nil, {at.key}, {folder}} {
-		facts := func(key string) []string {
-			if key == "s3:prefix" {
-				return prefix
-			}
-			return c.fact(key)
-		}
-		if c.admission.May(access.Ask{Bucket: at.bucket, Need: access.Read, Action: "s3:ListBucket", Facts: facts}) {
+		if c.admission.May(access.Ask{Bucket: at.bucket, Need: access.Read, Action: "s3:ListBucket", Resource: &prefixListing{c, prefix}}) {
 			return true
 		}
 	}
 	return false
+}
+
+// prefixListing is a hypothetical listing by the caller.
+type prefixListing struct {
+	c      *caller
+	prefix []string
+}
+
+// Fact implements access.Resource.
+func (l *prefixListing) Fact(key string) ([]string, error) {
+	if key == "s3:prefix" {
+		return l.prefix, nil
+	}
+	return l.c.storedFact(key)
 }

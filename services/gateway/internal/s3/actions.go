@@ -2,17 +2,10 @@ package s3
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 
-	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/internal/access"
-	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/domain/policy"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // One request can need several policy actions: an upload can also tag the object and make it
@@ -150,89 +143,4 @@ func (c *caller) impliedActs() (more []access.Act) {
 		}
 	}
 	return more
-}
-
-// policyResource is the object or version on which an action is authorized.
-type policyResource struct {
-	c  *caller
-	at target
-	// version is the requested version id, if hasVersion is set.
-	version    string
-	hasVersion bool
-	// etag is the If-Match precondition that applies to the object, or nil.
-	etag []string
-
-	tagsOnce sync.Once
-	tags     []objects.Tag
-	tagsRead atomic.Bool
-	// lookupErr is set if the object's tags or its multipart upload could not be read.
-	lookupErr atomic.Pointer[error]
-}
-
-// act returns the authorization request for performing an operation on the object or version s.
-func (s *policyResource) act(op string, need access.Need) access.Act {
-	return access.Act{Need: need, Action: actionOf(op, s.hasVersion), Key: s.at.key, Facts: s.fact}
-}
-
-// fact returns the values of a policy condition key for the object or version s. See package
-// policy.
-func (s *policyResource) fact(key string) []string {
-	if name, ok := strings.CutPrefix(key, existingTag); ok {
-		return tagValues(s.existingTags(), name)
-	}
-	switch {
-	case key == policy.MinIOFact+"s3:requestobjecttagkeys": // MinIO gives a read the keys of the object's tags
-		return tagKeys(s.existingTags())
-	case key == "s3:versionid" && s.hasVersion:
-		return versionSpellings(s.version)
-	case key == "s3:versionid":
-		return nil
-	case key == "s3:if-match" && s.etag != nil:
-		return etagSpellings(s.etag[0])
-	case key == "s3:if-match":
-		return nil
-	}
-	return s.c.fact(key)
-}
-
-// existingTags returns the object's current tags, which are read at most once.
-func (s *policyResource) existingTags() []objects.Tag {
-	s.tagsOnce.Do(func() {
-		b := s.c.view.Resolve(s.c.key, s.at.bucket)
-		if b == nil || s.at.key == "" {
-			return
-		}
-		s.tagsRead.Store(true)
-		info, err := s.c.api.Store.Head(s.c.lookupContext(), objects.Location{Bucket: b.ID, Key: s.at.key, VersionID: s.version})
-		if err != nil && !fault.Is(err, fault.NotFound) {
-			s.lookupFailed(err)
-		}
-		s.tags = info.Tags
-	})
-	return s.tags
-}
-
-// lookupContext returns the context for reading the value of a policy condition. It has no admission,
-// because checking the admission may need that same value, which would deadlock.
-func (c *caller) lookupContext() context.Context { return metaapi.WithAdmission(c.ctx, nil) }
-
-func (s *policyResource) lookupFailed(err error) {
-	s.lookupErr.Store(&err)
-	s.c.factErr.Store(&err)
-}
-
-// allows reports whether the caller has an optional permission on s. A failed lookup for a policy
-// condition counts as a denial.
-func (s *policyResource) allows(ask access.Ask) bool {
-	return s.c.admission.May(ask) && s.lookupErr.Load() == nil
-}
-
-// withLookupErr returns the given authorization result, unless a lookup for a policy condition
-// failed. After a failed lookup neither "allowed" nor "denied" can be trusted, so withLookupErr
-// returns the lookup's error.
-func (s *policyResource) withLookupErr(err error) error {
-	if unseen := s.lookupErr.Load(); unseen != nil && (err == nil || fault.Is(err, fault.Denied)) {
-		return *unseen
-	}
-	return err
 }

@@ -87,7 +87,6 @@ func (a *API) newCaller(r *request, identity *sigv4.Identity) (*caller, error) {
 		return nil, err
 	}
 	c := &caller{request: r, api: a, identity: identity, facts: a.Facts(r.req, r.headers, identity, who.KeyID)}
-	c.admission.FactErr = &c.factErr
 	if c.key, err = c.admission.Admit(r.ctx, a.Source(), a.Now, r.view, who); err != nil {
 		return nil, err
 	}
@@ -141,14 +140,14 @@ func (a *API) admitToBucket(x *exchange) (err error) {
 // authorizeBucket authorizes all actions of the request. If only the object's ACL could allow the
 // request, the decision is deferred until the operation has read the object.
 func (c *caller) authorizeBucket() (*call, error) {
-	bucket, err := c.admission.Bucket(c.ctx, c.accessRequest())
+	ask := c.accessRequest()
+	bucket, err := c.admission.Bucket(c.ctx, ask)
 	listed := c.route.objectACL && fault.Is(err, fault.Denied)
 	if listed {
-		ask := c.accessRequest()
 		ask.Listed = true
 		bucket, err = c.admission.Bucket(c.ctx, ask)
 	}
-	if err := c.resource.withLookupErr(err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	admitted := &call{caller: c, bucket: bucket, needsObjectACL: listed}

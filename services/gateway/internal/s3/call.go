@@ -26,8 +26,7 @@ type caller struct {
 	// authorization to the metadata nodes.
 	admission access.Admission
 	// facts are the values of the condition keys that all APIs share.
-	facts   *webapi.Facts
-	factErr atomic.Pointer[error] // the lookupErr of any policyResource
+	facts *webapi.Facts
 	// resource is the object in the request line.
 	resource *policyResource
 
@@ -39,6 +38,7 @@ type caller struct {
 	tagsErr      error
 	tagsOnce     sync.Once
 	uploadState  *objects.Begun // see loadUpload
+	uploadErr    error
 	uploadOnce   sync.Once
 	raw          []byte // the body, see the method document
 	rawErr       error
@@ -107,5 +107,9 @@ func (b *documentBody) Read(p []byte) (int, error) {
 
 // location returns the object or version that the request addresses.
 func (c *call) location() objects.Location {
-	return objects.Location{Bucket: c.bucket.ID, Key: c.at.key, VersionID: c.query.get("versionId")}
+	at := c.resource.location(c.bucket)
+	if c.route.objectACL {
+		at.Guard = aclReadGuard{c}
+	}
+	return at
 }

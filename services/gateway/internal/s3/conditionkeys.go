@@ -65,7 +65,7 @@ var conditionKeys = map[string]conditionKey{
 		_, ifNoneMatch := c.preconditions()
 		return etagSpellings(ifNoneMatch)
 	}},
-	"s3:requestobjecttagkeys": {usedBy: setsTags, values: func(c *caller) []string { return tagKeys(c.tagsForPolicy()) }},
+	requestTagKeys: {usedBy: setsTags, values: func(c *caller) []string { return tagKeys(c.tagsForPolicy()) }},
 
 	"s3:object-lock-legal-hold":               lockKey("legal-hold"),
 	"s3:object-lock-mode":                     lockKey("mode"),
@@ -89,13 +89,26 @@ var conditionKeys = map[string]conditionKey{
 	"s3:" + hdrClientKey + "algorithm": {usedBy: anyOperation, contentProperty: true, values: (*caller).clientKeyFact},
 }
 
-// fact returns the values of a condition key that is the same for all actions of the request.
-func (c *caller) fact(key string) []string {
-	if c.continuesUpload() {
-		if values, known := c.uploadFact(key); known {
-			return values
-		}
+// storedFact is like fact, and includes the values that the request inherits from its multipart
+// upload or from the source of a copy.
+func (c *caller) storedFact(key string) ([]string, error) {
+	name, isTag := strings.CutPrefix(key, requestTag)
+	switch {
+	case c.continuesUpload() && isUploadKey(key):
+		upload, err := c.loadUpload()
+		return uploadFact(upload, key), err
+	case c.takesTags() && isTag:
+		tags, err := c.original().existingTags()
+		return tagValues(tags, name), err
+	case c.takesTags() && key == requestTagKeys:
+		tags, err := c.original().existingTags()
+		return tagKeys(tags), err
 	}
+	return c.fact(key), nil
+}
+
+// fact returns the values that the request itself gives a condition key.
+func (c *caller) fact(key string) []string {
 	if name, ok := strings.CutPrefix(key, requestTag); ok && setsTags(c.route.op) {
 		return tagValues(c.tagsForPolicy(), name)
 	}

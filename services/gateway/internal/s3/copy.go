@@ -53,7 +53,7 @@ func copySource(header string) (t target, version string, err error) {
 func (c *caller) original() *policyResource {
 	c.copyFromOnce.Do(func() {
 		t, version, err := copySource(c.header(hdrCopySource))
-		if c.copyFrom = (&policyResource{c: c, at: t, version: version, hasVersion: version != "", etag: c.headerFact(hdrCopySource + "-if-match")}); err != nil {
+		if c.copyFrom = (&policyResource{c: c, admission: &c.admission, at: t, version: version, hasVersion: version != "", etag: c.headerFact(hdrCopySource + "-if-match")}); err != nil {
 			c.copyFrom.at = target{} // which is refused
 		}
 	})
@@ -62,51 +62,25 @@ func (c *caller) original() *policyResource {
 
 // copied finds the object to copy from and checks that the key may read it.
 func (a *API) copied(c *call) (at objects.Location, err error) {
-	t, version, err := copySource(c.header(hdrCopySource))
+	t, _, err := copySource(c.header(hdrCopySource))
 	if err != nil {
 		return at, err
 	}
-	b, err := c.admission.Bucket(c.ctx, c.asking(c.original(), "GetObject", access.Read))
+	b, err := c.admission.Bucket(c.ctx, c.original().ask("GetObject", access.Read))
 	if errors.Is(err, access.ErrNoSuchBucket) {
 		e := describe(err)
 		addErrorElement(e, "BucketName", t.bucket)
 		return at, e
 	}
-	if err := c.original().withLookupErr(err); err != nil {
+	if err != nil {
 		return at, err
 	}
-	return objects.Location{Bucket: b.ID, Key: t.key, VersionID: version}, nil
-}
-
-// asking is a question for one act.
-func (r *request) asking(s *policyResource, op string, need access.Need) access.Ask {
-	act := s.act(op, need)
-	return access.Ask{Bucket: s.at.bucket, Key: act.Key, Need: act.Need, Action: act.Action, Facts: act.Facts}
+	return c.original().location(b), nil
 }
 
 // takesTags reports whether the request copies the tags of an object with it.
 func (r *request) takesTags() bool {
 	return r.route.op == "CopyObject" && r.header(hdrTagDirective) != "REPLACE"
-}
-
-// copyTags settles which tags a copy has: the request's, or the source's, which is to read
-// them there and to put them on the copy. Who may not do both copies what has none.
-func (c *caller) copyTags(in *objects.CopyInput) error {
-	in.ReplaceTags = !c.takesTags()
-	if in.ReplaceTags {
-		return nil
-	}
-	read, put := c.asking(c.original(), "GetObjectTagging", access.Read), c.asking(c.resource, putTagging, access.Write)
-	read.MinIOAction, put.MinIOAction = "s3:GetObject", "s3:"+putAction
-	may := c.original().allows(read) && c.resource.allows(put)
-	if !may && len(c.original().existingTags()) > 0 {
-		return c.original().withLookupErr(denied("copying tags needs s3:GetObjectTagging on the source and s3:PutObjectTagging on the target"))
-	}
-	if c.original().tagsRead.Load() { // a decision rests on them
-		tags := c.original().existingTags()
-		in.SeenTags = &tags
-	}
-	return c.original().withLookupErr(nil)
 }
 
 // ofMarker words that what was to be copied is a delete marker.
@@ -147,8 +121,9 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 	if d != "" && d != "COPY" && d != "REPLACE" {
 		return nil, badArgument(hdrTagDirective, d, "Unknown tagging directive.")
 	}
-	if err := c.copyTags(&in); err != nil {
-		return nil, err
+	in.ReplaceTags = !c.takesTags()
+	if c.takesTags() {
+		in.Source.Guard = tagSourceGuard{c.original()}
 	}
 	if err := c.copyMetadata(&in); err != nil {
 		return nil, err
@@ -185,7 +160,7 @@ func (c *call) copyMetadata(in *objects.CopyInput) (err error) {
 	case "REPLACE":
 		in.ReplaceMetadata = true
 	case "", "COPY":
-		if in.Source == in.Target && in.Checksum == "" && c.header(hdrStorageClass) == "" && c.header(hdrRedirect) == "" &&
+		if in.Source.SameVersion(in.Target) && in.Checksum == "" && c.header(hdrStorageClass) == "" && c.header(hdrRedirect) == "" &&
 			c.header(hdrEncryption) == "" && c.sseKey == nil && c.sourceSSEKey == nil {
 			return fail(invalidRequest, "This copy request is illegal because it is trying to copy an object to itself without "+
 				"changing the object's metadata, storage class, website redirect location or encryption attributes.")

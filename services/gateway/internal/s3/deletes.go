@@ -198,9 +198,10 @@ func (a *API) deleteAll(c *call, entries []deleteEntry, bypass bool) []objects.D
 	return done
 }
 
-// mayDelete asks for the right to delete an entry, as a request for it alone would.
-func (c *caller) mayDelete(right *access.Admission, o *deleteEntry, bypass bool) error {
-	s := &policyResource{c: c, at: target{c.at.bucket, o.Key}, version: o.VersionID, hasVersion: o.VersionID != ""}
+// mayDelete asks for the right to delete an entry, as a request for it alone would, and returns
+// the entry's location.
+func (c *call) mayDelete(right *access.Admission, o *deleteEntry, bypass bool) (objects.Location, error) {
+	s := &policyResource{c: c.caller, admission: right, at: target{c.at.bucket, o.Key}, version: o.VersionID, hasVersion: o.VersionID != ""}
 	if o.ETag != "" {
 		s.etag = []string{o.ETag}
 	}
@@ -211,7 +212,7 @@ func (c *caller) mayDelete(right *access.Admission, o *deleteEntry, bypass bool)
 	if bypass {
 		acts = append(acts, s.act(bypassRetention, access.Lift))
 	}
-	return s.withLookupErr(right.Object(c.ctx, acts...))
+	return s.location(c.bucket), right.Object(c.ctx, acts...)
 }
 
 // conditional reports whether an entry is about an object in one state only.
@@ -261,30 +262,31 @@ func (o *deleteEntry) check() error {
 // as that is allowed.
 func (a *API) deleteSome(c *call, entries []deleteEntry, job []int, done []objects.Deleted, bypass bool) {
 	right := c.admission.Part()
+	var targets []objects.Location
 	job = slices.DeleteFunc(job, func(i int) bool {
-		done[i].Err = c.mayDelete(right, &entries[i], bypass)
-		return done[i].Err != nil
+		at, err := c.mayDelete(right, &entries[i], bypass)
+		if err != nil {
+			done[i].Err = err
+			return true
+		}
+		targets = append(targets, at)
+		return false
 	})
 	if len(job) == 0 {
 		return
 	}
 	ctx := metaapi.WithAdmission(c.ctx, right)
 	first := &entries[job[0]]
-	at := objects.Location{Bucket: c.bucket.ID, Key: first.Key, VersionID: first.VersionID}
 	if len(job) == 1 {
 		cond, err := first.conditions()
 		if err == nil {
 			cond.Bypass = bypass
-			done[job[0]], err = a.Store.Delete(ctx, at, cond)
+			done[job[0]], err = a.Store.Delete(ctx, targets[0], cond)
 		}
 		done[job[0]].Err = err
 		return
 	}
-	ids := make([]string, len(job))
-	for n, i := range job {
-		ids[n] = entries[i].VersionID
-	}
-	for n, d := range a.Store.DeleteVersions(ctx, at, ids, bypass) {
+	for n, d := range a.Store.DeleteVersions(ctx, targets, bypass) {
 		done[job[n]] = d
 	}
 }

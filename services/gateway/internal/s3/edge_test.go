@@ -164,6 +164,8 @@ type edge struct {
 	stop  func()
 	api   *s3.API
 	seen  chan webapi.Outcome
+	// clockAhead is a duration that is added to the time of the API.
+	clockAhead atomic.Int64
 }
 
 type setup struct {
@@ -194,6 +196,7 @@ func start(t *testing.T, with setup) *edge {
 		Options: webapi.Options{
 			View: func() access.Directory { return e.dir }, Region: cmp.Or(with.region, region), Log: log,
 			Observe: func(o webapi.Outcome) { e.seen <- o }, BehindTLS: with.behindTLS,
+			Now: func() time.Time { return time.Now().Add(time.Duration(e.clockAhead.Load())) },
 		},
 		Store: e.store, Buckets: e.dir, Owner: "cluster", RootDomain: domain, SignatureV2: true, DisksEncrypted: with.disksEncrypted, Unsealed: with.unsealed, ACLs: with.acls,
 		IgnoreACLs: with.lenient, CORSOrigins: origins,

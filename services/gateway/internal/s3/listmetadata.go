@@ -55,13 +55,13 @@ func (l *listing) readMetadata(entries []objects.Info) error {
 // GetObjectTagging.
 func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) {
 	c := l.c
-	s := &policyResource{c: c.caller, at: target{c.at.bucket, entry.Key}}
+	right := c.admission.Part()
+	s := &policyResource{c: c.caller, admission: right, at: target{c.at.bucket, entry.Key}}
 	if l.versions {
 		s.version, s.hasVersion = entry.VersionID, true
 	}
-	right := c.admission.Part()
-	headErr := s.withLookupErr(right.Object(c.ctx, s.act("GetObject", access.Read)))
-	tagsErr := s.withLookupErr(right.Object(c.ctx, s.act("GetObjectTagging", access.Read)))
+	headErr := right.Object(c.ctx, s.act("GetObject", access.Read))
+	tagsErr := right.Object(c.ctx, s.act("GetObjectTagging", access.Read))
 	for _, err := range []error{headErr, tagsErr} {
 		if err != nil && !fault.Is(err, fault.Denied) {
 			return m, err
@@ -71,10 +71,12 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 		return m, nil
 	}
 	// Unlike Head, Get decrypts metadata that is encrypted at rest.
-	at := objects.Location{Bucket: c.bucket.ID, Key: entry.Key, VersionID: s.version}
-	info, _, err := c.api.Store.Get(metaapi.WithAdmission(c.ctx, right), objects.GetInput{Location: at, HeadOnly: true})
+	info, _, err := c.api.Store.Get(metaapi.WithAdmission(c.ctx, right), objects.GetInput{Location: s.location(c.bucket), HeadOnly: true})
 	if fault.Is(err, fault.NotFound) && !errors.Is(err, access.ErrNoSuchBucket) {
 		return m, nil // deleted since it was listed
+	}
+	if fault.Is(err, fault.Denied) && s.tagsChanged() {
+		return m, nil // replaced by a version that the caller may not read
 	}
 	if lacksClientKey := fault.Is(err, fault.Invalid) && info.Metadata.Encrypted(); err != nil && !lacksClientKey {
 		return m, err

@@ -37,11 +37,7 @@ var noObjectLock = code("NoSuchObjectLockConfiguration", http.StatusNotFound, "T
 // newObjectAttributes parses the tags, ACL, retention and legal hold that a request sets on a new
 // object.
 func (a *API) newObjectAttributes(c *call) (with objects.Attributes, err error) {
-	read := c.requestedTags
-	if c.takesTags() { // the copy reads the source's tags itself
-		read = c.headerTags
-	}
-	if with.Tags, err = read(); err != nil {
+	if with.Tags, err = c.requestedTags(); err != nil {
 		return with, err
 	}
 	list, _, err := a.aclHeaders(c.headers)
@@ -164,10 +160,8 @@ func (c *call) bypass() (bool, error) {
 	if c.route.perObject {
 		return true, nil // each object is authorized separately
 	}
-	_, err := c.admission.Bucket(c.ctx, access.Ask{
-		Bucket: c.at.bucket, Key: c.at.key, Need: access.Lift, Action: "s3:" + bypassRetention, Facts: c.resource.fact,
-	})
-	if err = c.resource.withLookupErr(err); minio && fault.Is(err, fault.Denied) {
+	_, err := c.admission.Bucket(c.ctx, c.resource.ask(bypassRetention, access.Lift))
+	if minio && fault.Is(err, fault.Denied) {
 		return false, nil
 	}
 	return err == nil, err
@@ -175,7 +169,7 @@ func (c *call) bypass() (bool, error) {
 
 // may reports whether the caller may also perform the given read operation on the object.
 func (c *caller) may(op string) bool {
-	return c.resource.allows(c.asking(c.resource, op, access.Read))
+	return c.admission.May(c.resource.ask(op, access.Read))
 }
 
 // requestedLock returns the legal hold and the retention that the request sets, or zero values if

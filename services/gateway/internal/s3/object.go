@@ -111,6 +111,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	if c.key == nil {
 		overrides = downloadOverrides(overrides)
 	}
+	c.admission.OutlastSession()
 	if err := a.checkIfRange(c, &in); err != nil {
 		return nil, err
 	}

@@ -100,7 +100,10 @@ func (c *call) replica() (*objects.Replica, error) {
 	}
 	var err error
 	r.Bypass, err = c.bypass()
-	r.Lift = c.resource.allows(c.asking(c.resource, putHold, access.Lift))
+	if err != nil {
+		return nil, err
+	}
+	r.Lift, err = c.admission.Optional(c.resource.ask(putHold, access.Lift))
 	return r, err
 }
 
@@ -174,7 +177,8 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 	marker := c.replicatesMarker()
 	if marker {
 		version := &policyResource{c: c.caller, at: c.at, version: r.ID.String(), hasVersion: true}
-		r.MayPurge = version.allows(c.asking(version, "DeleteObject", access.Write))
+		version.setTags(nil, nil) // only a delete marker is purged, and it has no tags
+		r.MayPurge = c.admission.May(version.ask("DeleteObject", access.Write))
 	}
 	return a.Store.DeleteReplica(c.ctx, c.location(), *r, marker)
 }

@@ -16,9 +16,15 @@ const hdrSourceTime = "x-minio-source-mtime"
 // owners, and never in presigned URLs.
 func (c *caller) sourceTime() (time.Time, error) {
 	value := c.header(hdrSourceTime)
-	if value == "" || c.identity.Presigned || !c.resource.allows(access.Ask{Bucket: c.at.bucket, Key: c.at.key, Need: access.Own, Action: "s3:ReplicateObject", Facts: c.resource.fact}) {
+	if value == "" || c.identity.Presigned {
 		return time.Time{}, nil
 	}
+
+	granted, err := c.admission.Optional(c.resource.ask(replicateObject, access.Own))
+	if !granted {
+		return time.Time{}, err
+	}
+
 	t, err := time.Parse(time.RFC3339Nano, value)
 	if err != nil || t.Before(time.Unix(0, 0)) {
 		return time.Time{}, badArgument(hdrSourceTime, value, "The time must be in the ISO 8601 format and after 1970")

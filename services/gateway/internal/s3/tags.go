@@ -88,16 +88,13 @@ func (a *API) getObjectTagging(c *call) (*httpd.Response, error) {
 	return resp, nil
 }
 
-// requestedTags returns the tags that the request sets, from its headers, its body or the source of
-// a copy. The result is cached, because a policy may need the tags before the operation does.
+// requestedTags returns the tags that the request sets, from its headers or its body. The result
+// is cached, because a policy may need the tags before the operation does.
 func (c *caller) requestedTags() ([]objects.Tag, error) {
 	c.tagsOnce.Do(func() {
-		switch {
-		case c.route.op == putTagging:
+		if c.route.op == putTagging {
 			c.tags, c.tagsErr = c.bodyTags()
-		case c.takesTags():
-			c.tags = c.original().existingTags()
-		default:
+		} else {
 			c.tags, c.tagsErr = c.headerTags()
 		}
 	})

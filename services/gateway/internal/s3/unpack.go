@@ -226,7 +226,7 @@ func (u *extraction) fileCall(key string, f *archive.File) (*call, error) {
 	if one.replicates() {
 		return nil, fail(invalidRequest, "A file of an archive cannot be a replica.")
 	}
-	one.resource = one.newResource()
+	one.resource = one.newResource(u.admission.Part())
 	if err := one.parseClientKeys(); err != nil {
 		return nil, err
 	}
@@ -239,10 +239,9 @@ func (u *extraction) put(key string, f *archive.File, from io.Reader) error {
 	if err != nil {
 		return err
 	}
-	right := u.admission.Part()
-	right.FactErr = &one.factErr
+	right := one.resource.admission
 	acts := append([]access.Act{one.resource.act(putAction, access.Write)}, one.impliedActs()...)
-	if err := one.resource.withLookupErr(right.Object(u.ctx, acts...)); err != nil {
+	if err := right.Object(u.ctx, acts...); err != nil {
 		return err
 	}
 	in, err := one.putInput()

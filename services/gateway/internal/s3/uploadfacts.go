@@ -21,49 +21,48 @@ func (r *request) continuesUpload() bool {
 	return false
 }
 
+// isUploadKey reports whether CreateMultipartUpload sets a condition key for the whole upload.
+func isUploadKey(key string) bool {
+	if header, ok := strings.CutPrefix(key, "s3:x-amz-"); ok {
+		return header != "content-sha256" && header != "copy-source" && header != "metadata-directive"
+	}
+	return strings.HasPrefix(key, "s3:object-lock-") || strings.HasPrefix(key, requestTag) || key == requestTagKeys
+}
+
 // uploadFact returns the values that a condition key had in CreateMultipartUpload. Values without
 // effect, such as the default storage class, were not stored, and count as already evaluated
-// (policy.Judged). The boolean result is false for condition keys that each request supplies
-// itself.
-func (c *caller) uploadFact(key string) (values []string, known bool) {
+// (policy.Judged).
+func uploadFact(u *objects.Begun, key string) []string {
 	name, ofLock := strings.CutPrefix(key, "s3:object-lock-")
 	tag, ofTag := strings.CutPrefix(key, requestTag)
-	header, ofHeader := strings.CutPrefix(key, "s3:x-amz-")
-	switch {
-	case header == "content-sha256" || header == "copy-source" || header == "metadata-directive":
-		return nil, false
-	case !ofLock && !ofTag && !ofHeader && key != "s3:requestobjecttagkeys":
-		return nil, false
-	}
-	u := c.loadUpload()
 	switch {
 	case u == nil:
-		return policy.Judged, true // the operation reports NoSuchUpload
+		return policy.Judged // the operation reports NoSuchUpload
 	case ofTag:
-		return tagValues(u.Tags, tag), true
-	case key == "s3:requestobjecttagkeys":
-		return tagKeys(u.Tags), true
+		return tagValues(u.Tags, tag)
+	case key == requestTagKeys:
+		return tagKeys(u.Tags)
 	case ofLock:
-		return lockFact(name, u.Hold, u.Retention, u.Started), true
+		return lockFact(name, u.Hold, u.Retention, u.Started)
 	}
 	value := ""
-	switch header {
+	switch strings.TrimPrefix(key, "s3:x-amz-") {
 	case "acl":
 		value = cannedACLNames[u.Readers]
 	case "storage-class":
 		value = u.Metadata.StorageClass
 	case "website-redirect-location":
-		return factOf(u.Metadata.WebsiteRedirect), true
+		return factOf(u.Metadata.WebsiteRedirect)
 	case "server-side-encryption-customer-algorithm":
 		if u.Metadata.Encrypted() {
-			return []string{aes256}, true
+			return []string{aes256}
 		}
-		return nil, true
+		return nil
 	}
 	if value == "" {
-		return policy.Judged, true
+		return policy.Judged
 	}
-	return []string{value}, true
+	return []string{value}
 }
 
 // factOf returns value as the values of a condition key, or nil if it is empty.
@@ -76,9 +75,9 @@ func factOf(value string) []string {
 
 // loadUpload returns the attributes with which the request's multipart upload was created, or nil
 // if the upload does not exist.
-func (c *caller) loadUpload() *objects.Begun {
+func (c *caller) loadUpload() (*objects.Begun, error) {
 	c.uploadOnce.Do(func() {
-		b := c.view.Resolve(c.key, c.at.bucket)
+		b := c.api.View().Resolve(c.key, c.at.bucket)
 		id, err := c.upload()
 		if b == nil || err != nil {
 			return
@@ -88,8 +87,8 @@ func (c *caller) loadUpload() *objects.Begun {
 		case err == nil:
 			c.uploadState = &u
 		case !fault.Is(err, fault.NotFound):
-			c.resource.lookupFailed(err)
+			c.uploadErr = err
 		}
 	})
-	return c.uploadState
+	return c.uploadState, c.uploadErr
 }

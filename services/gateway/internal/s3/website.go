@@ -35,7 +35,7 @@ func (a *API) readWebsiteObject(r *request) (*httpd.Response, error) {
 	ask := visitor.accessRequest()
 	ask.Site = true
 	bucket, err := visitor.admission.Bucket(r.ctx, ask)
-	if err := visitor.resource.withLookupErr(err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	c := &call{caller: visitor, bucket: bucket}
