@@ -135,6 +135,10 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 			answers <- answer{to, missing, err}
 		})
 	}
+
+	// A request to a node in this process is a function call, which outlasts its deadline if the disk
+	// hangs. Only this timer ends the wait then.
+	timeout := time.After(u.commitTimeout())
 	slow := time.After(u.client.opts.AttemptTimeout)
 	mustWait := func(b *stagedBlock) bool { return slow != nil || len(b.durable.acked) == 0 }
 	for open := len(requests); open > 0 && slices.ContainsFunc(blocks, mustWait); {
@@ -149,6 +153,8 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 			blocks = slices.DeleteFunc(blocks, func(b *stagedBlock) bool { return b.durable.reached() })
 		case <-slow:
 			slow = nil
+		case <-timeout:
+			return blocks
 		case <-ctx.Done():
 			return blocks
 		}
@@ -156,11 +162,14 @@ func (u *upload) commitAll(ctx context.Context, blocks []*stagedBlock) []*staged
 	return blocks
 }
 
+// commitTimeout bounds a commit, whose sync may wait behind the staged blocks of all other uploads.
+func (u *upload) commitTimeout() time.Duration { return 3 * u.client.opts.WriteTimeout }
+
 // commitAt commits blocks of one epoch on a node, and returns the blocks that the node has lost.
 // Release 1.0 has synced each block, and gives the same answer by treating this as a Reference.
 func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*stagedBlock) ([]object.Hash, error) {
 	c := u.client
-	ctx, cancel := context.WithTimeout(ctx, 3*c.opts.WriteTimeout) // the sync may wait behind all other uploads
+	ctx, cancel := context.WithTimeout(ctx, u.commitTimeout())
 	defer cancel()
 	defer context.AfterFunc(c.open, func() { time.AfterFunc(silence, cancel) })() // Close waits only briefly
 	request := &blockpb.ReferenceRequest{Owner: ownerToWire(u.owner), Epoch: blocks[0].epoch, Commit: true}

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
@@ -143,4 +144,43 @@ func TestUploadCommitsAtAQuorum(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestCommitTimesOutOnAHungDisk uses a node in the same process. A request to it is a function call,
+// and cancelling its context does not interrupt a sync.
+func TestCommitTimesOutOnAHungDisk(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		const writeTimeout = time.Second
+		cl := newCluster(t, 1, 1, rpc.NewLane(), blockrpc.Options{WriteTimeout: writeTimeout})
+		id := cl.ids[0]
+		cl.serves[id].Close()
+		node := hungNode{&stagingNode{Node: cl.nodes[id]}, t.Context().Done()}
+		if _, err := blockrpc.Serve(cl.conns[id], id, node); err != nil {
+			t.Fatal(err)
+		}
+
+		upload := cl.NewUpload(blocktest.Owner())
+		if err := upload.Write(t.Context(), append(cl.Buffer(100)[:0], blocktest.Random(100)...), func(object.Hash) {}); err != nil {
+			t.Fatal(err)
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began := time.Now()
+		err := upload.Commit(ctx)
+		if took := time.Since(began); !fault.Is(err, fault.Unavailable) || took != 3*writeTimeout {
+			t.Errorf("Commit: got %v after %v, want Unavailable after %v", err, took, 3*writeTimeout)
+		}
+	})
+}
+
+// hungNode blocks in Commit until released is closed, whatever the request's deadline.
+type hungNode struct {
+	*stagingNode
+	released <-chan struct{}
+}
+
+func (n hungNode) Commit(context.Context, uint64, blockapi.Owner, []object.Hash) ([]object.Hash, error) {
+	<-n.released
+	return nil, fault.New(fault.Internal, "the sync failed")
 }
