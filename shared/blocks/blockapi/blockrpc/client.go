@@ -4,7 +4,6 @@
 package blockrpc
 
 import (
-	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -63,11 +62,21 @@ func (o *Options) fill() {
 	if o.Buffers == nil {
 		o.Buffers = &blockcodec.Buffers{}
 	}
-	o.WriteTimeout = cmp.Or(max(o.WriteTimeout, 0), 20*time.Second)
-	o.AttemptTimeout = cmp.Or(max(o.AttemptTimeout, 0), 5*time.Second)
-	o.ReadTimeout = cmp.Or(max(o.ReadTimeout, 0), 4*o.AttemptTimeout)
-	o.StragglerBytes = cmp.Or(max(o.StragglerBytes, 0), 32<<20)
-	o.EncodeConcurrency = cmp.Or(max(o.EncodeConcurrency, 0), runtime.GOMAXPROCS(0))
+	if o.WriteTimeout <= 0 {
+		o.WriteTimeout = 20 * time.Second
+	}
+	if o.AttemptTimeout <= 0 {
+		o.AttemptTimeout = 5 * time.Second
+	}
+	if o.ReadTimeout <= 0 {
+		o.ReadTimeout = 4 * o.AttemptTimeout
+	}
+	if o.StragglerBytes <= 0 {
+		o.StragglerBytes = 32 << 20
+	}
+	if o.EncodeConcurrency <= 0 {
+		o.EncodeConcurrency = runtime.GOMAXPROCS(0)
+	}
 	if o.WriteOne == nil {
 		o.WriteOne = func() bool { return false }
 	}

@@ -47,10 +47,13 @@ func (c *Client) Get(ctx context.Context, h object.Hash) ([]byte, error) {
 // getAt reads from the replicas of one ring.
 func (c *Client) getAt(ctx context.Context, at place, h object.Hash) ([]byte, []error) {
 	got, errs := c.fetch(ctx, at.epoch, members(at.sets), h)
+	if len(errs) > 0 {
+		return nil, errs
+	}
 	if got.own {
 		c.opts.Buffers.Put(got.block.Data)
 	}
-	return got.plain, errs
+	return got.plain, nil
 }
 
 // movesOn reports whether another ring than that of epoch is worth a look. One

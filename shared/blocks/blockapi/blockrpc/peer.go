@@ -1,7 +1,6 @@
 package blockrpc
 
 import (
-	"cmp"
 	"context"
 
 	"google.golang.org/protobuf/proto"
@@ -123,6 +122,9 @@ func (r remotePeer) List(ctx context.Context, l blockapi.Listing) (blockapi.Page
 		return blockapi.Page{}, err
 	}
 	entries, err := entriesFromWire(w.GetPage())
+	if len(w.GetNext()) == 0 { // callers recognize the last page by a nil Next
+		return blockapi.Page{Entries: entries}, err
+	}
 	return blockapi.Page{Entries: entries, Next: w.GetNext()}, err
 }
 
@@ -190,7 +192,10 @@ func spanToWire(s blockapi.Span) *blockpb.Span {
 }
 
 func spanFromWire(w *blockpb.Span) (s blockapi.Span, err error) {
-	err = cmp.Or(fixed(s.First[:], w.GetFirst(), "hash"), fixed(s.Last[:], w.GetLast(), "hash"))
+	if err := fixed(s.First[:], w.GetFirst(), "hash"); err != nil {
+		return s, err
+	}
+	err = fixed(s.Last[:], w.GetLast(), "hash")
 	return s, err
 }
 

@@ -1,8 +1,6 @@
 package blockrpc
 
 import (
-	"cmp"
-
 	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/proto"
 
@@ -65,11 +63,13 @@ func ownerFromWire(w *blockpb.Owner) (o blockapi.Owner, err error) {
 	if !object.ValidKey(o.Key) {
 		return o, fault.New(fault.Invalid, "owner without a valid key")
 	}
-	err = cmp.Or(
-		fixed(o.Bucket[:], w.GetBucket(), "bucket id"),
-		fixed(o.Version[:], w.GetVersion(), "version id"),
-		fixed(o.Manifest[:], w.GetManifest(), "manifest id"),
-	)
+	if err := fixed(o.Bucket[:], w.GetBucket(), "bucket id"); err != nil {
+		return o, err
+	}
+	if err := fixed(o.Version[:], w.GetVersion(), "version id"); err != nil {
+		return o, err
+	}
+	err = fixed(o.Manifest[:], w.GetManifest(), "manifest id")
 	return o, err
 }
 
@@ -180,8 +180,13 @@ func releaseToWire(r blockapi.Released) *blockpb.Release {
 
 func releaseFromWire(w *blockpb.Release) (r blockapi.Released, err error) {
 	r.Key, r.Settled = string(w.GetKey()), w.GetSettled()
-	err = cmp.Or(fixed(r.Bucket[:], w.GetBucket(), "bucket id"), fixed(r.Version[:], w.GetVersion(), "version id"))
-	if err == nil && len(w.GetManifest()) > 0 {
+	if err := fixed(r.Bucket[:], w.GetBucket(), "bucket id"); err != nil {
+		return r, err
+	}
+	if err := fixed(r.Version[:], w.GetVersion(), "version id"); err != nil {
+		return r, err
+	}
+	if len(w.GetManifest()) > 0 {
 		err = fixed(r.Manifest[:], w.GetManifest(), "manifest id")
 	}
 	return r, err
