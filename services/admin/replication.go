@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +76,7 @@ func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []
 			}
 			unrecorded = errors.Join(unrecorded, w.ops.Remotes.RecordIdentity(ctx, b, r, &s))
 			lags[r.Name] = lags[r.Name].plus(&s, w.ops.Now())
-			name := cmp.Or(append(v.GlobalAliases(b.ID), b.ID.String())...)
+			name := v.BucketLabel(b.ID)
 			if s.Problem != "" {
 				warnings = append(warnings, fmt.Sprintf("bucket %s is not replicated to %s since %s: %s", name, r.Name, s.Since.Format(time.RFC3339), s.Problem))
 			} else if s.Refused.Ahead > 0 {

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -88,7 +87,7 @@ func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.
 	held := make([]miniometrics.Bucket, 0, len(buckets))
 	store := g.store.Load()
 	for _, b := range buckets {
-		name := cmp.Or(append(view.GlobalAliases(b.ID), b.ID.String())...)
+		name := view.BucketLabel(b.ID)
 		used, err := store.Used(ctx, b.ID)
 		if err != nil {
 			return nil, err

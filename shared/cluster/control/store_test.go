@@ -437,3 +437,23 @@ func TestAStoppedServerIsUnavailable(t *testing.T) {
 		t.Error("an internal error escaped")
 	}
 }
+
+func TestBucketLabelIsAliasOrID(t *testing.T) {
+	b := startBroker(t)
+	s, m := b.store(), b.mirror(MirrorOptions{})
+
+	for _, name := range []string{"photos", ""} {
+		made, _, err := s.CreateBucket(ctx(t), NewBucket{Name: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		want := name
+		if name == "" {
+			want = made.ID.String()
+		}
+		if got := b.sync(s, m).BucketLabel(made.ID); got != want {
+			t.Errorf("label: got %q, want %q", got, want)
+		}
+	}
+}

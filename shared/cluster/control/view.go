@@ -245,6 +245,14 @@ func (v *View) GlobalAliases(id object.BucketID) []string {
 	return slices.Collect(scanIndex(v.index, aliasPrefix(id)))
 }
 
+// BucketLabel names a bucket in reports and metrics: by its first global alias, or else by its id.
+func (v *View) BucketLabel(id object.BucketID) string {
+	if aliases := v.GlobalAliases(id); len(aliases) > 0 {
+		return aliases[0]
+	}
+	return id.String()
+}
+
 // LocalAliases returns the local aliases of a bucket, sorted by access key and name.
 func (v *View) LocalAliases(id object.BucketID) (names []LocalAlias) {
 	if !v.has(id) {

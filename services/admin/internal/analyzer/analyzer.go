@@ -81,7 +81,7 @@ func (a *Analyzer) Tokens() (all []Caller) {
 // Bucket lists the access to b of anonymous requests, of every key, and of the given callers.
 func (a *Analyzer) Bucket(ctx context.Context, b *catalog.Bucket, callers ...Caller) (adminv2.BucketAccess, error) {
 	out := adminv2.BucketAccess{
-		BucketID: adminv2.BucketID(b.ID.Long()), Name: append(a.view.GlobalAliases(b.ID), b.ID.String())[0], Principals: []adminv2.PrincipalAccess{},
+		BucketID: adminv2.BucketID(b.ID.Long()), Name: a.view.BucketLabel(b.ID), Principals: []adminv2.PrincipalAccess{},
 	}
 	groups := []Caller{
 		{adminv2.PrincipalAccess{Kind: adminv2.PrincipalAnonymous, Name: "anonymous"}, access.Simulation{View: a.view}},

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -62,7 +61,7 @@ func (o *Objects) ListLost(ctx context.Context, after string) (out adminv2.LostO
 // describeLost translates the ids that a block node knows into the names that S3 clients use.
 func (o *Objects) describeLost(ctx context.Context, node object.NodeID, r nodeapi.LostReference) (adminv2.LostObject, error) {
 	lost := adminv2.LostObject{BucketID: adminv2.Bucket(r.Bucket), Key: r.Key, BlockHash: r.Block.String(), Node: node.String()}
-	lost.Bucket = cmp.Or(append(o.View().GlobalAliases(r.Bucket), r.Bucket.String())...)
+	lost.Bucket = o.View().BucketLabel(r.Bucket)
 	v, err := o.versions().ByID(ctx, versions.Location{Bucket: r.Bucket, Key: r.Key}, r.Content)
 	if v != nil {
 		lost.VersionID, lost.IsLatest, lost.Size = v.Name().String(), v.Latest, v.Size

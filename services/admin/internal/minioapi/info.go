@@ -183,7 +183,7 @@ func usage(c *call) (any, error) {
 		if err != nil {
 			return nil, fault.Wrap(fault.Unavailable, err, "the buckets could not be counted")
 		}
-		name := cmp.Or(append(c.view.GlobalAliases(id), id.String())...)
+		name := c.view.BucketLabel(id)
 		out.Buckets[name] = used{u.Objects.Bytes, u.Objects.Count}
 		out.Objects, out.Size, out.BucketsCount = out.Objects+u.Objects.Count, out.Size+u.Objects.Bytes, out.BucketsCount+1
 	}

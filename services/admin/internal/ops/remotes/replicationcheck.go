@@ -1,7 +1,6 @@
 package remotes
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -82,7 +81,7 @@ func (o *Ops) bucketsSharingTarget(b *catalog.Bucket, r *catalog.Remote) (names 
 			return same && slices.ContainsFunc(other.RulesFor(to.ID), overlaps)
 		}
 		if other.ID != b.ID && slices.ContainsFunc(other.Remotes, shares) {
-			names = append(names, cmp.Or(append(v.GlobalAliases(other.ID), other.ID.String())...))
+			names = append(names, v.BucketLabel(other.ID))
 		}
 	}
 	return names
