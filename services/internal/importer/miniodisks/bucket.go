@@ -74,18 +74,19 @@ func (d *Disks) Bucket(name string) (b Bucket, err error) {
 	locked := false
 	quota := []byte(nil)
 	p := decoder{rest: []byte(rest)}
-	p.into(schema{
-		"Created":               &b.Created,
-		"LockEnabled":           &locked,
-		"QuotaConfigJSON":       &quota,
-		"PolicyConfigJSON":      &b.Policy,
-		"VersioningConfigXML":   &b.Versioning,
-		"ObjectLockConfigXML":   &b.Lock,
-		"LifecycleConfigXML":    &b.Lifecycle,
-		"TaggingConfigXML":      &b.Tags,
-		"NotificationConfigXML": &b.Notifications,
-		"ReplicationConfigXML":  &b.Replication,
-		"EncryptionConfigXML":   &b.Encryption,
+	p.fields(func(name string) {
+		switch name {
+		case "Created":
+			b.Created = p.time()
+		case "LockEnabled":
+			locked = p.bool()
+		case "QuotaConfigJSON":
+			quota = p.bytes()
+		default:
+			if into := b.text(name); into != nil {
+				*into = p.bytes()
+			}
+		}
 	})
 	if p.err != nil {
 		return b, fmt.Errorf("its settings are corrupt: %w", p.err)
@@ -121,6 +122,16 @@ func (b *Bucket) enableVersioningIfLocked() {
 	if len(b.Lock) > 0 && len(b.Versioning) == 0 {
 		b.Versioning = []byte("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 	}
+}
+
+// text returns the field of b for the named document of MinIO's bucket metadata, or nil if the
+// document is not needed.
+func (b *Bucket) text(name string) *[]byte {
+	return map[string]*[]byte{
+		"PolicyConfigJSON": &b.Policy, "VersioningConfigXML": &b.Versioning, "ObjectLockConfigXML": &b.Lock,
+		"LifecycleConfigXML": &b.Lifecycle, "TaggingConfigXML": &b.Tags, "NotificationConfigXML": &b.Notifications,
+		"ReplicationConfigXML": &b.Replication, "EncryptionConfigXML": &b.Encryption,
+	}[name]
 }
 
 func readQuota(text []byte) (int64, error) {

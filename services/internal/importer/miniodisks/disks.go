@@ -181,12 +181,18 @@ func (d *Disks) countPools(given int) error {
 		return errors.New("the list of pools is corrupt")
 	}
 	p, pools := decoder{rest: text[header:]}, []string(nil)
-	readPool := func() {
-		var commandLine string
-		p.into(schema{"cl": &commandLine})
-		pools = append(pools, commandLine)
-	}
-	p.into(schema{"pls": func() { p.list(readPool) }})
+	p.fields(func(name string) {
+		if name == "pls" {
+			p.list(func() {
+				pools = append(pools, "")
+				p.fields(func(name string) {
+					if name == "cl" {
+						pools[len(pools)-1] = p.string()
+					}
+				})
+			})
+		}
+	})
 	if len(pools) > given {
 		d.Lost = append(d.Lost, fmt.Sprintf("the store had %d pools, and drives of %d were named: %s", len(pools), given, strings.Join(pools, "; ")))
 	}

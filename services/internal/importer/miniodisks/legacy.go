@@ -117,21 +117,48 @@ func (o *legacyObject) record() (record, error) {
 
 // legacy reads an xl.json that is embedded in xl.meta.
 func (p *decoder) legacy() (o legacyObject) {
-	p.into(schema{
-		"Version": &o.Version,
-		"Format":  &o.Format,
-		"Stat":    schema{"Size": &o.Stat.Size, "ModTime": &o.Stat.ModTime},
-		"Erasure": schema{
-			"DataBlocks":   &o.Erasure.Data,
-			"ParityBlocks": &o.Erasure.Parity,
-			"BlockSize":    &o.Erasure.BlockSize,
-			"Distribution": &o.Erasure.Distribution,
-			"Checksums":    func() { o.Erasure.Checksum = readList(p, p.legacyChecksum) },
-		},
-		"Meta":  &o.Meta,
-		"Parts": func() { o.Parts = readList(p, p.legacyPart) },
+	p.fields(func(name string) {
+		switch name {
+		case "Version":
+			o.Version = p.string()
+		case "Format":
+			o.Format = p.string()
+		case "Stat":
+			p.fields(func(name string) {
+				switch name {
+				case "Size":
+					o.Stat.Size = p.int64()
+				case "ModTime":
+					o.Stat.ModTime = p.time()
+				}
+			})
+		case "Erasure":
+			p.legacyErasure(&o)
+		case "Meta":
+			o.Meta = p.texts()
+		case "Parts":
+			o.Parts = readList(p, p.legacyPart)
+		}
 	})
 	return o
+}
+
+func (p *decoder) legacyErasure(o *legacyObject) {
+	e := &o.Erasure
+	p.fields(func(name string) {
+		switch name {
+		case "DataBlocks":
+			e.Data = p.int()
+		case "ParityBlocks":
+			e.Parity = p.int()
+		case "BlockSize":
+			e.BlockSize = p.int64()
+		case "Distribution":
+			e.Distribution = readList(p, p.int)
+		case "Checksums":
+			e.Checksum = readList(p, p.legacyChecksum)
+		}
+	})
 }
 
 func (p *decoder) legacyChecksum() (c legacyChecksum) {
@@ -152,10 +179,15 @@ func (p *decoder) legacyChecksum() (c legacyChecksum) {
 
 // legacyPart reads the metadata of a part. MinIO releases since 2024 abbreviate the field names.
 func (p *decoder) legacyPart() (part legacyPart) {
-	p.into(schema{
-		"Number": &part.Number, "n": &part.Number,
-		"Size": &part.Size, "s": &part.Size,
-		"ActualSize": &part.ActualSize, "as": &part.ActualSize,
+	p.fields(func(name string) {
+		switch name {
+		case "Number", "n":
+			part.Number = p.int()
+		case "Size", "s":
+			part.Size = p.int64()
+		case "ActualSize", "as":
+			part.ActualSize = p.int64()
+		}
 	})
 	return part
 }

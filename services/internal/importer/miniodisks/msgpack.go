@@ -92,43 +92,6 @@ func (p *decoder) fields(f func(name string)) {
 	}
 }
 
-// schema maps the keys of a MessagePack map to the destinations of their values.
-type schema map[string]any
-
-// into reads the next value into dest: a pointer, a schema, or a function that reads the value
-// itself. Keys that a schema lacks are skipped.
-func (p *decoder) into(dest any) {
-	switch dest := dest.(type) {
-	case nil: // fields skips the value
-	case schema:
-		p.fields(func(name string) { p.into(dest[name]) })
-	case func():
-		dest()
-	case *bool:
-		*dest = p.bool()
-	case *int:
-		*dest = p.int()
-	case *int64:
-		*dest = p.int64()
-	case *string:
-		*dest = p.string()
-	case *time.Time:
-		*dest = p.time()
-	case *[]byte:
-		*dest = p.bytes()
-	case *[]int:
-		*dest = readList(p, p.int)
-	case *[]int64:
-		*dest = readList(p, p.int64)
-	case *map[string]string:
-		*dest = p.texts()
-	case *[16]byte:
-		copy(dest[:], p.bytes())
-	default:
-		panic("miniodisks: unsupported type in a schema")
-	}
-}
-
 // skip discards the next value. The elements of arrays and maps are counted in a loop, because
 // msgp.Skip recurses, and would need megabytes of stack for deeply nested input.
 func (p *decoder) skip() {

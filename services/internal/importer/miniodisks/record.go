@@ -37,11 +37,17 @@ func decode(raw []byte) (r record, err error) {
 	}
 	p := decoder{rest: raw}
 	var legacy legacyObject
-	p.into(schema{
-		"Type":   func() { r.kind = byte(p.int()) },
-		"V1Obj":  func() { legacy = p.legacy() },
-		"V2Obj":  func() { p.object(&r) },
-		"DelObj": schema{"ID": &r.id, "MTime": &r.modified, "MetaSys": &r.system},
+	p.fields(func(name string) {
+		switch name {
+		case "V1Obj":
+			legacy = p.legacy()
+		case "Type":
+			r.kind = byte(p.int())
+		case "V2Obj":
+			p.object(&r)
+		case "DelObj":
+			p.marker(&r)
+		}
 	})
 	if p.err != nil || r.kind == kindObject && !r.valid() {
 		return r, errCorrupt
@@ -55,26 +61,56 @@ func decode(raw []byte) (r record, err error) {
 	return r, errNewer
 }
 
+func (p *decoder) marker(r *record) {
+	p.fields(func(name string) {
+		switch name {
+		case "ID":
+			copy(r.id[:], p.bytes())
+		case "MTime":
+			r.modified = p.int64()
+		case "MetaSys":
+			r.system = p.texts()
+		}
+	})
+}
+
 func (p *decoder) object(r *record) {
 	coding, sums := 0, 0
 	var numbers []int
 	var sizes, actual []int64
-	p.into(schema{
-		"ID":         &r.id,
-		"DDir":       &r.folder,
-		"EcAlgo":     &coding,
-		"EcM":        &r.data,
-		"EcN":        &r.parity,
-		"EcBSize":    &r.block,
-		"EcDist":     &r.distribution,
-		"CSumAlgo":   &sums,
-		"PartNums":   &numbers,
-		"PartSizes":  &sizes,
-		"PartASizes": &actual,
-		"Size":       &r.size,
-		"MTime":      &r.modified,
-		"MetaSys":    &r.system,
-		"MetaUsr":    &r.user,
+	p.fields(func(name string) {
+		switch name {
+		case "ID":
+			copy(r.id[:], p.bytes())
+		case "DDir":
+			copy(r.folder[:], p.bytes())
+		case "EcAlgo":
+			coding = p.int()
+		case "EcM":
+			r.data = p.int()
+		case "EcN":
+			r.parity = p.int()
+		case "EcBSize":
+			r.block = p.int64()
+		case "EcDist":
+			r.distribution = readList(p, p.int)
+		case "CSumAlgo":
+			sums = p.int()
+		case "PartNums":
+			numbers = readList(p, p.int)
+		case "PartSizes":
+			sizes = readList(p, p.int64)
+		case "PartASizes":
+			actual = readList(p, p.int64)
+		case "Size":
+			r.size = p.int64()
+		case "MTime":
+			r.modified = p.int64()
+		case "MetaSys":
+			r.system = p.texts()
+		case "MetaUsr":
+			r.user = p.texts()
+		}
 	})
 	if coding != 1 || sums != 1 || len(numbers) != len(sizes) || len(actual) != 0 && len(actual) != len(sizes) {
 		p.fail()

@@ -113,9 +113,21 @@ func union(a, b []string) []string {
 	if len(a) == 0 || slices.Equal(a, b) {
 		return b
 	}
-	all := slices.Concat(a, b)
-	slices.Sort(all)
-	return slices.Compact(all)
+
+	all := make([]string, 0, max(len(a), len(b)))
+	for len(a) > 0 && len(b) > 0 {
+		next := min(a[0], b[0])
+		all = append(all, next)
+		if a[0] == next {
+			a = a[1:]
+		}
+		if b[0] == next {
+			b = b[1:]
+		}
+	}
+
+	all = append(all, a...)
+	return append(all, b...)
 }
 
 // dirEntry is an entry of a directory: an object, a prefix of other objects, or both.
