@@ -3,7 +3,6 @@ package httpd
 import (
 	"bytes"
 	"crypto/tls"
-	"fmt"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -84,7 +83,17 @@ func addrPort(a net.Addr) netip.AddrPort {
 }
 
 // newID returns sixteen hexadecimal digits in capitals.
-func newID() string { return fmt.Sprintf("%016X", rand.Uint64()) }
+// It runs for every request, and therefore avoids fmt.
+func newID() string {
+	const digits = "0123456789ABCDEF"
+	var id [16]byte
+	n := rand.Uint64()
+	for i := range id {
+		id[i] = digits[n%16]
+		n /= 16
+	}
+	return string(id[:])
+}
 
 // splitTarget cuts a request target at the first '?'. An absolute-form target
 // loses its scheme and authority: the Host field says the same.
