@@ -22,10 +22,14 @@ type Status struct {
 
 func (s *Status) add(service string, epoch uint64, p Plan, seen *Seen, estimate *int64) {
 	m := seen.moved()
+	waiting := p.Waiting
+	if waiting == nil {
+		waiting = []adminv2.Waiting{} // [] in JSON, not null
+	}
 	s.Services = append(s.Services, adminv2.Service{
 		Service: service, Epoch: epoch, Phase: p.Phase, PartitionsTotal: p.Total, PartitionsDone: p.Done,
 		ItemsDone: m.Items, ItemsTotal: m.ItemsTotal, BytesDone: m.Bytes, BytesTotal: m.BytesTotal,
-		EstimateSeconds: estimate, WaitingFor: append([]adminv2.Waiting{}, p.Waiting...),
+		EstimateSeconds: estimate, WaitingFor: waiting,
 	})
 }
 

@@ -106,7 +106,20 @@ type Server struct {
 // New makes a server. It panics if its metrics are in the registry already, or
 // if a type of the table of operations cannot be described.
 func New(o Options) *Server {
-	s := &Server{ops: o.Ops, day: o.Day, alerts: o.Alerts, auditor: o.Auditor, proxies: o.Proxies, adminToken: sha256.Sum256([]byte(o.AdminToken)), sessionKey: deriveSessionKey(o.AdminToken), checks: o.Health, s3Root: o.S3RootDomain, publicS3: strings.TrimSuffix(o.PublicS3, "/"), methods: Methods(), log: cmp.Or(o.Log, slog.Default())}
+	s := &Server{
+		ops:        o.Ops,
+		day:        o.Day,
+		alerts:     o.Alerts,
+		auditor:    o.Auditor,
+		proxies:    o.Proxies,
+		adminToken: sha256.Sum256([]byte(o.AdminToken)),
+		sessionKey: deriveSessionKey(o.AdminToken),
+		checks:     o.Health,
+		s3Root:     o.S3RootDomain,
+		publicS3:   strings.TrimSuffix(o.PublicS3, "/"),
+		methods:    Methods(),
+		log:        cmp.Or(o.Log, slog.Default()),
+	}
 	if o.MetricsToken != "" {
 		s.metricsToken = new(sha256.Sum256([]byte(o.MetricsToken)))
 	}

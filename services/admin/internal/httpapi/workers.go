@@ -10,6 +10,14 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 )
 
+func workerMatches(filter adminv2.WhichWorkers, w nodeapi.Worker) bool {
+	busy := w.State == nodeapi.Busy || w.State == nodeapi.Throttled
+	if filter.BusyOnly && !busy {
+		return false
+	}
+	return !filter.ErrorOnly || w.Errors != 0
+}
+
 func listWorkers(c call, in adminv2.WhichWorkers) (adminv2.PerNode[[]adminv2.WorkerInfo], error) {
 	return ask(c, onlyThis(c), ops.QuickAnswer, func(ctx context.Context, r nodeapi.Remote) ([]adminv2.WorkerInfo, error) {
 		list, err := r.Workers(ctx)
@@ -18,10 +26,9 @@ func listWorkers(c call, in adminv2.WhichWorkers) (adminv2.PerNode[[]adminv2.Wor
 		}
 		out := []adminv2.WorkerInfo{}
 		for _, w := range list {
-			if in.BusyOnly && w.State != nodeapi.Busy && w.State != nodeapi.Throttled || in.ErrorOnly && w.Errors == 0 {
-				continue
+			if workerMatches(in, w) {
+				out = append(out, wire.DescribeWorker(w, c.s.ops.Now()))
 			}
-			out = append(out, wire.DescribeWorker(w, c.s.ops.Now()))
 		}
 		return out, nil
 	})

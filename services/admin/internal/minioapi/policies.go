@@ -87,26 +87,31 @@ type associated struct {
 	UpdatedAt        time.Time `json:"updatedAt"`
 }
 
-func attachPolicies(c *call) (any, error) { return c.associate(true) }
-func detachPolicies(c *call) (any, error) { return c.associate(false) }
-
-// associate attaches the policies in the request to a user or a group, or detaches them.
-func (c *call) associate(attach bool) (any, error) {
-	out := associated{UpdatedAt: c.Ops.Now().UTC()}
+func (c *call) associate(change func(before, named []string) []string) error {
 	in, err := body[association](c)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if (in.User == "") == (in.Group == "") || len(in.Policies) == 0 {
-		return nil, fault.New(fault.Invalid, "name policies, and either a user or a group")
+		return fault.New(fault.Invalid, "name policies, and either a user or a group")
 	}
-	err = c.setPolicies(in.User+in.Group, in.Group != "", func(before []string) []string {
-		if attach {
-			out.PoliciesAttached = in.Policies
-			return append(before, in.Policies...)
-		}
-		out.PoliciesDetached = in.Policies
-		return slices.DeleteFunc(before, func(name string) bool { return slices.Contains(in.Policies, name) })
+	return c.setPolicies(in.User+in.Group, in.Group != "", func(before []string) []string { return change(before, in.Policies) })
+}
+
+func attachPolicies(c *call) (any, error) {
+	out := associated{UpdatedAt: c.Ops.Now().UTC()}
+	err := c.associate(func(before, named []string) []string {
+		out.PoliciesAttached = named
+		return append(before, named...)
+	})
+	return out, err
+}
+
+func detachPolicies(c *call) (any, error) {
+	out := associated{UpdatedAt: c.Ops.Now().UTC()}
+	err := c.associate(func(before, named []string) []string {
+		out.PoliciesDetached = named
+		return slices.DeleteFunc(before, func(name string) bool { return slices.Contains(named, name) })
 	})
 	return out, err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/outbox"
@@ -87,7 +88,16 @@ func (c *routeWorker) wanted() bool {
 		return slices.Contains(c.s.o.Audit, c.Target)
 	}
 	b := c.s.bucket(c.Bucket)
-	return b != nil && b.State == catalog.BucketActive && slices.Contains(Targets(b), c.Target)
+	if b == nil || b.State != catalog.BucketActive {
+		return false
+	}
+
+	for _, n := range b.Notifications {
+		if t, _, err := setting.ParseTarget(n.ARN); err == nil && t == c.Target {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *routeWorker) run(ctx context.Context) {

@@ -24,7 +24,9 @@ func DescribeComputation(p *layouts.LayoutPlan) *adminv2.LayoutStatistics {
 	if i < 0 {
 		return nil
 	}
-	space, ring, copies := p.Space[i], &p.Layout.Blocks, p.Layout.Blocks.Copies()
+	space := p.Space[i]
+	ring := &p.Layout.Blocks
+	copies := ring.Copies()
 	_, size := layouts.PartitionUse(ring, p.Layout.Roles)
 	out := &adminv2.LayoutStatistics{
 		ReplicationFactor: copies, EffectiveZoneRedundancy: space.LeastZones, PartitionSize: size, LowPartitionSize: size < smallPartition,

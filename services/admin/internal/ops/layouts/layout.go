@@ -223,8 +223,11 @@ func (o *Ops) otherCopies(ctx context.Context, copies int) error {
 
 // spans refuses copies in more zones than there are copies.
 func (o *Ops) spans(current *catalog.Layout, s *catalog.StagedLayout) error {
-	zones := *cmp.Or(s.ZoneRedundancy, &current.ZoneRedundancy)
 	copies := o.copies(current, s, ops.ServiceBlocks)
+	zones := current.ZoneRedundancy
+	if s.ZoneRedundancy != nil {
+		zones = *s.ZoneRedundancy
+	}
 	if zones <= copies || s.ZoneRedundancy == nil && s.Copies == 0 {
 		return nil
 	}
