@@ -131,6 +131,10 @@ func (c *Coordinator) onBase(row Row, committed bool) Effect {
 
 // build ends a read or a copy, or decides a conditional write, on a committed base.
 func (c *Coordinator) build(base Row) Effect {
+	if c.checksInvariants() {
+		c.checkBase(base)
+	}
+
 	if c.intent != update {
 		return c.finish(OK, base)
 	}

@@ -396,6 +396,10 @@ func (c *Coordinator) replaced(member int, r *Reply) {
 
 // send opens a round with c.req.
 func (c *Coordinator) send(p phase, ask int) Effect {
+	if c.checksInvariants() {
+		c.checkSend()
+	}
+
 	c.phase, c.ask = p, ask
 	c.round++
 	c.req.Epoch = c.cfg.Epoch
@@ -583,6 +587,10 @@ func (c *Coordinator) pause(e Effect) Effect {
 }
 
 func (c *Coordinator) finish(s Status, row Row) Effect {
+	if c.checksInvariants() {
+		c.checkFinish(s, row)
+	}
+
 	c.phase = finished
 	c.result.Status, c.result.Row = s, row
 	for _, old := range c.replacing {

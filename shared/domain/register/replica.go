@@ -161,6 +161,13 @@ const (
 // returned tag is its new value. Handle is the whole of the replica's protocol
 // besides epochs: it must run atomically per row.
 func Handle(st *State, low Tag, q Request) (Reply, Change, Tag) {
+	if checkInvariants {
+		return handleChecked(st, low, &q)
+	}
+	return handle(st, low, &q)
+}
+
+func handle(st *State, low Tag, q *Request) (Reply, Change, Tag) {
 	bar := st.Promised.Max(low)
 	switch q.Kind {
 	case Read:
