@@ -257,7 +257,7 @@ func (s *Service) follow(ctx context.Context, endpoint *blockrpc.Endpoint, st *s
 		if err := endpoint.Follow(ring); err != nil || ring == nil {
 			return err
 		}
-		if err := st.Follow(ctx, ring, s.node); err != nil {
+		if err := st.Partitions.Follow(ctx, ring, s.node); err != nil {
 			return err
 		}
 		s.followed.Store(ring.Epoch)

@@ -112,11 +112,11 @@ func (g *gate) Stage(ctx context.Context, epoch uint64, owner blockapi.Owner, b 
 	}
 	defer g.leave()
 	defer g.observe("stage", len(b.Data), time.Now())
-	return g.node.Stage(ctx, epoch, owner, b)
+	return g.node.Stager.Stage(ctx, epoch, owner, b)
 }
 
 func (g *gate) Commit(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
-	return gated(g, func() ([]object.Hash, error) { return g.node.Commit(ctx, epoch, owner, hashes) })
+	return gated(g, func() ([]object.Hash, error) { return g.node.Stager.Commit(ctx, epoch, owner, hashes) })
 }
 
 func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
@@ -131,7 +131,7 @@ func (g *gate) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
 }
 
 func (g *gate) Open(ctx context.Context, h object.Hash) (blockapi.Stored, error) {
-	return gated(g, func() (blockapi.Stored, error) { return g.node.Open(ctx, h) })
+	return gated(g, func() (blockapi.Stored, error) { return g.node.Reader.Open(ctx, h) })
 }
 
 func (g *gate) Epoch() uint64 { return g.node.Epoch() }
@@ -173,19 +173,19 @@ func (g *gate) Missed(ctx context.Context) {
 }
 
 func (g *gate) List(ctx context.Context, l blockapi.Listing) (blockapi.Page, error) {
-	return gated(g, func() (blockapi.Page, error) { return g.node.List(ctx, l) })
+	return gated(g, func() (blockapi.Page, error) { return g.node.Peer.List(ctx, l) })
 }
 
 func (g *gate) Digests(ctx context.Context, p layout.Partition, s blockapi.Span, known blockapi.Digest) (blockapi.Digests, error) {
-	return gated(g, func() (blockapi.Digests, error) { return g.node.Digests(ctx, p, s, known) })
+	return gated(g, func() (blockapi.Digests, error) { return g.node.Peer.Digests(ctx, p, s, known) })
 }
 
 func (g *gate) Sum(ctx context.Context, of blockapi.Partitions) (blockapi.Digest, error) {
-	return gated(g, func() (blockapi.Digest, error) { return g.node.Sum(ctx, of) })
+	return gated(g, func() (blockapi.Digest, error) { return g.node.Peer.Sum(ctx, of) })
 }
 
 func (g *gate) Confirm(ctx context.Context, epoch uint64, from object.NodeID, entries []blockapi.Entry) ([]int, error) {
-	return gated(g, func() ([]int, error) { return g.node.Confirm(ctx, epoch, from, entries) })
+	return gated(g, func() ([]int, error) { return g.node.Peer.Confirm(ctx, epoch, from, entries) })
 }
 
 func (g *gate) Transfer(ctx context.Context, t nodeapi.Transfer) (nodeapi.Progress, error) {

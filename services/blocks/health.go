@@ -58,7 +58,7 @@ func (s *Service) warnings() (all []string) {
 	s.opened.RLock()
 	defer s.opened.RUnlock()
 	if s.store != nil {
-		if held := s.store.UnexplainedWarning(); held != "" {
+		if held := s.store.Guard.UnexplainedWarning(); held != "" {
 			all = append(all, held)
 		}
 	}
@@ -99,12 +99,12 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 	if s.store == nil {
 		return all, nil
 	}
-	list, err := s.store.Directories()
+	list, err := s.store.Inventory.Directories()
 	if err != nil {
 		return all, nil // the index cannot be read: requests say so
 	}
 	if r := s.repair.Load(); r != nil && s.cfg.Disks > 0 {
-		all.PendingBlocks = s.store.Wanted() + r.mover.Witnessed.Load()
+		all.PendingBlocks = s.store.Resync.Wanted() + r.mover.Witnessed.Load()
 		all.Unfilled, all.FillPercent = r.mover.Unfilled()
 		all.Uncompared = !r.comparer.Current.Load() || s.store.Damaged()
 	}

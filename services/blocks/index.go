@@ -63,7 +63,7 @@ func (m repairableIndex) detectRollback() error {
 
 // trackDirectories starts writing the commit count to the data directories of st.
 func (m repairableIndex) trackDirectories(st *store.Store) error {
-	dirs, err := st.Directories()
+	dirs, err := st.Inventory.Directories()
 	if err != nil {
 		return err
 	}

@@ -48,12 +48,12 @@ func (s *Service) startIndexRepair(g *lifecycle.Group, set *work.Set, idx repair
 				if err := idx.dropStaleKeys(); err != nil {
 					return err
 				}
-				if err := st.Search(ctx, known, w.Rest); err != nil {
+				if err := st.Rebuilder.Search(ctx, known, w.Rest); err != nil {
 					return err
 				}
 				searched = len(lost)
 			}
-			if err := st.Reindex(ctx, known, w.Rest); err != nil {
+			if err := st.Rebuilder.Reindex(ctx, known, w.Rest); err != nil {
 				return err
 			}
 			if err := idx.clearDamage(lost); err != nil {

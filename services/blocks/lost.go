@@ -22,7 +22,7 @@ const (
 )
 
 // lostPage returns a page of the live references to lost blocks. The cursor is the last block's
-// hash, or a position of store.List, which begins with the hash, if that block has more references.
+// hash, or a position of Peer.List, which begins with the hash, if that block has more references.
 func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.LostPage, err error) {
 	if err := o.gate.enter(); err != nil {
 		return page, err
@@ -61,7 +61,7 @@ func (o *operator) lostPage(ctx context.Context, cursor []byte) (page nodeapi.Lo
 func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []blockapi.Entry, next []byte, err error) {
 	var last object.Hash
 	copy(last[:], cursor)
-	hashes, err := o.store.Missing(last, lostPageOwners)
+	hashes, err := o.store.Inventory.Missing(last, lostPageOwners)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -71,7 +71,7 @@ func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []bl
 	}
 	owners := 0
 	for _, h := range hashes {
-		page, err := o.store.List(ctx, blockapi.Listing{Span: blockapi.One(h), After: position, Bytes: lostOwnersBytes})
+		page, err := o.store.Peer.List(ctx, blockapi.Listing{Span: blockapi.One(h), After: position, Bytes: lostOwnersBytes})
 		if entries = append(entries, page.Entries...); err != nil || page.Next != nil {
 			return entries, page.Next, err
 		}
@@ -90,7 +90,7 @@ func (o *operator) missingPage(ctx context.Context, cursor []byte) (entries []bl
 func (o *operator) withoutReplica(ctx context.Context, missing []blockapi.Entry) (lost []blockapi.Entry, err error) {
 	for _, e := range missing {
 		// Resync tries the other replicas first, so that refilling a disk fetches no block twice.
-		failed, err := o.store.ResyncFailed(e.Hash)
+		failed, err := o.store.Resync.ResyncFailed(e.Hash)
 		if err != nil {
 			return nil, err
 		}

@@ -118,7 +118,7 @@ func (m *lossMonitor) count(ctx context.Context) (versions int, complete bool, e
 func (m *lossMonitor) fingerprint() (string, error) {
 	sum := sha256.New()
 	for last := (object.Hash{}); ; {
-		hashes, err := m.store.Missing(last, maxListed)
+		hashes, err := m.store.Inventory.Missing(last, maxListed)
 		if err != nil || len(hashes) == 0 {
 			return hex.EncodeToString(sum.Sum(nil)), err
 		}

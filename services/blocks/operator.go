@@ -89,7 +89,7 @@ func (o *operator) BlockErrors(context.Context) ([]nodeapi.BlockError, error) {
 	}
 	list := make([]nodeapi.BlockError, len(failures))
 	for i, f := range failures {
-		known, err := o.store.Describe(f.Hash, 0)
+		known, err := o.store.Inventory.Describe(f.Hash, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -117,7 +117,7 @@ func (o *operator) theBlock(beginning string) (object.Hash, error) {
 		return h, fault.New(fault.Invalid, "give at least %d digits of the hash of a block", leastOfHash)
 	}
 	const enough = 2 // to tell that it is not the only one
-	found, err := o.store.Blocks(h, enough)
+	found, err := o.store.Inventory.Blocks(h, enough)
 	found = slices.DeleteFunc(found, func(h object.Hash) bool { return !strings.HasPrefix(h.String(), beginning) })
 	switch {
 	case err != nil:
@@ -141,7 +141,7 @@ func (o *operator) BlockInfo(ctx context.Context, hash string) (nodeapi.BlockInf
 	if err != nil {
 		return nodeapi.BlockInfo{}, err
 	}
-	known, err := o.store.Describe(h, maxListed)
+	known, err := o.store.Inventory.Describe(h, maxListed)
 	if err != nil {
 		return nodeapi.BlockInfo{}, err
 	}
@@ -214,14 +214,14 @@ func (o *operator) PurgeBlocks(ctx context.Context, hashes []object.Hash) (p nod
 // lost fails unless no replica of a block can read it, or nothing needs it: then whoever
 // stores it meanwhile is to keep it.
 func (o *operator) lost(ctx context.Context, h object.Hash) (needed bool, err error) {
-	known, err := o.store.Describe(h, 0)
+	known, err := o.store.Inventory.Describe(h, 0)
 	switch {
 	case err != nil:
 		return false, err
 	case known.References == 0:
 		return false, nil
 	}
-	if good, err := o.store.Check(ctx, h); err != nil || good {
+	if good, err := o.store.Reader.Check(ctx, h); err != nil || good {
 		return true, errors.Join(err, fault.New(fault.Conflict, "block %s is not lost: this node can read it", h))
 	}
 	ring := o.service.ring()
@@ -288,7 +288,7 @@ func (o *operator) purge(ctx context.Context, h object.Hash, purger blockapi.Pur
 func (o *operator) owners(ctx context.Context, h object.Hash, visit func([]blockapi.Owner) error) error {
 	l := blockapi.Listing{Span: blockapi.One(h), Bytes: 64 << 10}
 	for {
-		page, err := o.store.List(ctx, l)
+		page, err := o.store.Peer.List(ctx, l)
 		if err != nil {
 			return err
 		}

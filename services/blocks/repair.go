@@ -64,7 +64,7 @@ func (s *Service) newRepair(g *lifecycle.Group, set *work.Set, st *store.Store) 
 	if err := set.Variable(work.Number("resync-worker-count", &concurrency, 1, maxConcurrency)); err != nil {
 		return nil, err
 	}
-	err = set.Variable(work.Variable{Name: "collect-unexplained", Get: st.CollectUnexplained, Set: st.SetCollectUnexplained})
+	err = set.Variable(work.Variable{Name: "collect-unexplained", Get: st.Guard.CollectUnexplained, Set: st.Guard.SetCollectUnexplained})
 	if err != nil {
 		return nil, err
 	}

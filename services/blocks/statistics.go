@@ -17,13 +17,13 @@ func (o *operator) Statistics(context.Context) (all nodeapi.Statistics, err erro
 	if err != nil {
 		return all, err
 	}
-	failures, err := o.store.Failing(object.Hash{}, mostFailures)
+	failures, err := o.store.Resync.Failing(object.Hash{}, mostFailures)
 	if err != nil {
 		return all, err
 	}
 	all.Blocks = &nodeapi.BlockStatistics{
 		Blocks: now.Blocks, LiveBytes: now.LiveBytes, DeadBytes: now.DeadBytes, Segments: int64(now.Segments), UnverifiedOwners: now.Queued,
-		Wanted: o.store.Wanted(), Failing: int64(len(failures)), FailingMore: len(failures) == mostFailures,
+		Wanted: o.store.Resync.Wanted(), Failing: int64(len(failures)), FailingMore: len(failures) == mostFailures,
 		Comparing: nodeapi.Comparing{
 			Rounds: o.repair.comparer.Rounds.Load(), Differing: o.repair.comparer.Found.Load(), Repaired: o.store.Counters().Repaired.Load(),
 		},

@@ -63,8 +63,8 @@ func (m *Mover) bulkCopyFrom(ctx context.Context, ring *layout.Ring, n object.No
 	peer, everything := m.Network.At(n), slices.Repeat([]byte{0xff}, len(wanted))
 	var mine, allMine, theirs, allTheirs blockapi.Digest
 	var g errgroup.Group
-	g.Go(func() (err error) { mine, err = m.Store.Sum(ctx, wanted); return err })
-	g.Go(func() (err error) { allMine, err = m.Store.Sum(ctx, everything); return err })
+	g.Go(func() (err error) { mine, err = m.Store.Peer.Sum(ctx, wanted); return err })
+	g.Go(func() (err error) { allMine, err = m.Store.Peer.Sum(ctx, everything); return err })
 	g.Go(func() (err error) { theirs, err = peer.Sum(ctx, wanted); return err })
 	g.Go(func() (err error) { allTheirs, err = peer.Sum(ctx, everything); return err })
 	usage, err := m.Store.Usage()

@@ -98,7 +98,7 @@ func (c *Comparer) await(ctx context.Context, changed <-chan struct{}, wait time
 	var soon <-chan time.Time
 	for {
 		select {
-		case <-c.Store.MissedSome():
+		case <-c.Store.Resync.MissedSome():
 			if c.Current.Store(false); soon == nil {
 				soon = time.After(max(time.Until(rested), 0) + rand.N(spread))
 			}
@@ -155,7 +155,7 @@ func (c *Comparer) compareSums(ctx context.Context, ring *layout.Ring) (done out
 	var differ []object.NodeID
 	for with, partitions := range shared(ring, c.Self) {
 		n, began := with.node, time.Now()
-		mine, err := c.Store.Sum(ctx, partitions)
+		mine, err := c.Store.Peer.Sum(ctx, partitions)
 		if err != nil {
 			return nil, false, err
 		}
@@ -233,7 +233,7 @@ type finds struct {
 
 // queue queues what was found.
 func (c *Comparer) queue(ctx context.Context, f *finds) error {
-	if err := c.Store.Want(ctx, f.want); err != nil {
+	if err := c.Store.Resync.Want(ctx, f.want); err != nil {
 		return err
 	}
 	c.Found.Add(int64(len(f.want)))
@@ -253,7 +253,7 @@ func (c *Comparer) keep(ctx context.Context, f *finds, p layout.Partition) error
 func (c *Comparer) compare(ctx context.Context, ring *layout.Ring, p, end layout.Partition, n object.NodeID, f *finds) error {
 	span := blockapi.PartitionSpan(p, ring.Bits)
 	span.Last = blockapi.PartitionSpan(end, ring.Bits).Last
-	mine, err := c.Store.Digests(ctx, p, span, blockapi.Digest{})
+	mine, err := c.Store.Peer.Digests(ctx, p, span, blockapi.Digest{})
 	if err != nil {
 		return err
 	}
@@ -282,8 +282,8 @@ func (c *Comparer) compare(ctx context.Context, ring *layout.Ring, p, end layout
 func (c *Comparer) walk(ctx context.Context, span blockapi.Span, n object.NodeID, f *finds) error {
 	l := blockapi.Listing{Span: span, Bytes: pageBytes}
 	for {
-		if c.Store.Wanted() > crowded {
-			return fault.New(fault.Overloaded, "%d blocks wait to be resynchronised", c.Store.Wanted())
+		if c.Store.Resync.Wanted() > crowded {
+			return fault.New(fault.Overloaded, "%d blocks wait to be resynchronised", c.Store.Resync.Wanted())
 		}
 		page, err := c.Network.At(n).List(ctx, l)
 		if err != nil {
@@ -291,7 +291,7 @@ func (c *Comparer) walk(ctx context.Context, span blockapi.Span, n object.NodeID
 		}
 		dead := make(map[blockapi.Owner]bool)
 		for _, e := range page.Entries {
-			lacking, _, err := c.Store.Lacking(e.Hash, e.Owners)
+			lacking, _, err := c.Store.Inventory.Lacking(e.Hash, e.Owners)
 			if err != nil {
 				return err
 			}

@@ -22,7 +22,7 @@ type Failure struct {
 // Failures lists up to limit failures in the order of hashes, after one (the
 // zero hash: from the first).
 func (w *Worker) Failures(after object.Hash, limit int) ([]Failure, error) {
-	list, err := w.Store.Failing(after, limit)
+	list, err := w.Store.Resync.Failing(after, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +30,7 @@ func (w *Worker) Failures(after object.Hash, limit int) ([]Failure, error) {
 	for i, e := range list {
 		failures[i] = Failure{
 			Hash: e.Hash, Tries: e.Tries, First: e.FirstFailed, Last: e.LastFailed,
-			Next: time.Now().Add(w.Store.Until(e)), Error: e.Error,
+			Next: time.Now().Add(w.Store.Resync.Until(e)), Error: e.Error,
 		}
 	}
 	return failures, nil
@@ -44,7 +44,7 @@ func (w *Worker) Retry(ctx context.Context, hashes ...object.Hash) (n int, err e
 		chosen[h] = true
 	}
 	for after := (object.Hash{}); ctx.Err() == nil; {
-		list, err := w.Store.Failing(after, batch)
+		list, err := w.Store.Resync.Failing(after, batch)
 		if err != nil || len(list) == 0 {
 			return n, err
 		}
@@ -52,7 +52,7 @@ func (w *Worker) Retry(ctx context.Context, hashes ...object.Hash) (n int, err e
 			if len(chosen) > 0 && !chosen[e.Hash] {
 				continue
 			}
-			if err := w.Store.Retry(ctx, []index.Wanted{e}); err != nil {
+			if err := w.Store.Resync.Retry(ctx, []index.Wanted{e}); err != nil {
 				return n, err
 			}
 			n++

@@ -44,7 +44,7 @@ func (p *throughput) timePerEntry(now time.Time, done int64) time.Duration {
 // time.
 func (w *Worker) recordSynced(now time.Time) {
 	each := w.throughput.timePerEntry(now, w.Synced.Add(1))
-	waiting := w.Store.Wanted() - 1
+	waiting := w.Store.Resync.Wanted() - 1
 	if waiting <= 0 {
 		w.work.Progress("")
 	}

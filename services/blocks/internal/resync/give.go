@@ -56,7 +56,7 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 			continue
 		}
 		span := blockapi.PartitionSpan(p, ring.Bits)
-		d, err := m.Store.Digests(ctx, p, span, blockapi.Digest{})
+		d, err := m.Store.Peer.Digests(ctx, p, span, blockapi.Digest{})
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (m *Mover) give(ctx context.Context, ring *layout.Ring) error {
 			continue
 		}
 		if !adopted { // what is dropped is decided by this epoch
-			if _, err := m.Store.Adopt(ctx, ring.Epoch); err != nil {
+			if _, err := m.Store.Fence.Adopt(ctx, ring.Epoch); err != nil {
 				return err
 			}
 			adopted = true
@@ -87,7 +87,7 @@ func (m *Mover) sumOf(ctx context.Context, ring *layout.Ring, selected func(layo
 			some.Add(p)
 		}
 	}
-	return m.Store.Sum(ctx, some)
+	return m.Store.Peer.Sum(ctx, some)
 }
 
 // Unfilled counts the partitions that the node has yet to copy, also as a former witness, and
@@ -96,7 +96,7 @@ func (m *Mover) Unfilled() (n, percent int) {
 	ring := m.Ring()
 	var left []layout.Partition
 	for p := layout.Partition(0); ring != nil && int(p) < len(ring.Assign); p++ {
-		if held, member := m.Store.Held(p); member && !ring.StandsBy(p, m.Self) && (!held.Complete || ring.WitnessOf(p) == m.Self && m.doubts(p)) {
+		if held, member := m.Store.Partitions.Held(p); member && !ring.StandsBy(p, m.Self) && (!held.Complete || ring.WitnessOf(p) == m.Self && m.doubts(p)) {
 			left = append(left, p)
 		}
 	}
@@ -113,7 +113,7 @@ func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []objec
 	left := 0
 	for {
 		began := time.Now()
-		page, err := m.Store.List(ctx, l)
+		page, err := m.Store.Peer.List(ctx, l)
 		if err != nil {
 			return err
 		}
@@ -123,10 +123,10 @@ func (m *Mover) givePartition(ctx context.Context, epoch uint64, members []objec
 		}
 		left += len(lacking)
 		given := except(page.Entries, lacking)
-		if err := m.Store.Give(ctx, epoch, given); err != nil {
+		if err := m.Store.Peer.Give(ctx, epoch, given); err != nil {
 			return err
 		}
-		if err := m.Store.ForgetOwners(ctx, ownersOf(given)); err != nil {
+		if err := m.Store.Collector.ForgetOwners(ctx, ownersOf(given)); err != nil {
 			return err
 		}
 		for _, e := range given {

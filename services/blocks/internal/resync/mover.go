@@ -81,7 +81,7 @@ func (m *Mover) Start(g *lifecycle.Group, ready <-chan struct{}) { m.work.Go(g, 
 
 // Adopt implements nodeapi.Transferer.
 func (m *Mover) Adopt(ctx context.Context, epoch uint64) (nodeapi.Adopted, error) {
-	now, err := m.Store.Adopt(ctx, epoch)
+	now, err := m.Store.Fence.Adopt(ctx, epoch)
 	return nodeapi.Adopted{Epoch: now}, err
 }
 
@@ -103,7 +103,7 @@ func (m *Mover) Transfer(_ context.Context, t nodeapi.Transfer) (nodeapi.Progres
 	pr := nodeapi.Progress{Epoch: t.Epoch, Error: m.err}
 	unlisted := 0
 	for _, p := range t.Partitions {
-		if held, member := m.Store.Held(p); member && (ring.StandsBy(p, m.Self) || held.Complete && m.isSure(ring, p)) {
+		if held, member := m.Store.Partitions.Held(p); member && (ring.StandsBy(p, m.Self) || held.Complete && m.isSure(ring, p)) {
 			pr.Done = append(pr.Done, p)
 		} else if m.filled[p] == nil && !held.Complete {
 			unlisted++
@@ -175,7 +175,7 @@ func (m *Mover) run(ctx context.Context) error {
 		m.work.Busy()
 		err := m.Pass(ctx)
 		if m.Ring() != nil { // after the pass, which refills a lost directory faster than the queue
-			err = errors.Join(err, m.Store.QueueMissing(ctx))
+			err = errors.Join(err, m.Store.Resync.QueueMissing(ctx))
 		}
 		m.work.Idle()
 		wait := m.Interval
@@ -244,7 +244,7 @@ func (m *Mover) Pass(ctx context.Context) error {
 	var needed []layout.Partition
 	for p := range layout.Partition(ring.Partitions()) {
 		since, member := ring.JoinedAt(p, m.Self)
-		switch held, follows := m.Store.Held(p); {
+		switch held, follows := m.Store.Partitions.Held(p); {
 		case !member || ring.StandsBy(p, m.Self):
 		case !follows || held.Since != since:
 			return errNotFollowed
@@ -259,7 +259,7 @@ func (m *Mover) Pass(ctx context.Context) error {
 	g.SetLimit(filling)
 	for _, p := range needed {
 		since, _ := ring.JoinedAt(p, m.Self)
-		held, follows := m.Store.Held(p)
+		held, follows := m.Store.Partitions.Held(p)
 		g.Go(func() error {
 			err := errNotFollowed
 			if follows && held.Since == since {
@@ -332,7 +332,7 @@ func (m *Mover) fill(ctx context.Context, ring *layout.Ring, p layout.Partition,
 		}
 		return nil
 	}
-	done, err := m.Store.SetComplete(ctx, p, since)
+	done, err := m.Store.Partitions.SetComplete(ctx, p, since)
 	if err == nil && !done {
 		return fault.New(fault.Unavailable, "the layout changed meanwhile")
 	}
@@ -346,7 +346,7 @@ func (m *Mover) pull(ctx context.Context, from origin, n object.NodeID, p layout
 	var mine blockapi.Digests
 	var err error
 	if was {
-		if mine, err = m.Store.Digests(ctx, p, span, blockapi.Digest{}); err != nil {
+		if mine, err = m.Store.Peer.Digests(ctx, p, span, blockapi.Digest{}); err != nil {
 			return err
 		}
 	}
@@ -361,7 +361,7 @@ func (m *Mover) pull(ctx context.Context, from origin, n object.NodeID, p layout
 	if was {
 		spans = stretches(differing(mine.Leaves, d.Leaves), d.Leaves)
 		// Digests cover references, so they do not show a block whose content is missing here.
-		missing, err := m.Store.Missing(span.First, 1)
+		missing, err := m.Store.Inventory.Missing(span.First, 1)
 		if err != nil {
 			return err
 		}
@@ -402,7 +402,7 @@ func (m *Mover) take(ctx context.Context, from origin, n object.NodeID, l blocka
 // takePage stores the blocks that node n has listed, and then rests. locate returns a block's
 // replicas, its partition, and the progress of the listing in that partition.
 func (m *Mover) takePage(ctx context.Context, n object.NodeID, page blockapi.Page, began time.Time, locate func(object.Hash) (origin, layout.Partition, *fill)) error {
-	err := m.Store.TakeMany(ctx, func(take store.TakeFunc) error {
+	err := m.Store.Writer.TakeMany(ctx, func(take store.TakeFunc) error {
 		g, gctx := errgroup.WithContext(ctx)
 		g.SetLimit(max(m.Concurrency(), 1))
 		for _, e := range page.Entries {
@@ -430,7 +430,7 @@ func (m *Mover) takePage(ctx context.Context, n object.NodeID, page blockapi.Pag
 // bring takes one block over. One that was collected meanwhile is passed over,
 // and so is one that no node can read: it is queued, so that it shows.
 func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e blockapi.Entry, take store.TakeFunc) error {
-	lacking, held, err := m.Store.Lacking(e.Hash, e.Owners)
+	lacking, held, err := m.Store.Inventory.Lacking(e.Hash, e.Owners)
 	if err != nil {
 		return err
 	}
@@ -440,7 +440,7 @@ func (m *Mover) bring(ctx context.Context, from origin, n object.NodeID, e block
 	err = bring(ctx, m.Deps, from, e.Hash, lacking, take)
 	switch {
 	case fault.Is(err, fault.Corrupt):
-		return m.Store.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n}})
+		return m.Store.Resync.Want(ctx, []index.Wanted{{Hash: e.Hash, From: n}})
 	case fault.Is(err, fault.NotFound):
 		return nil
 	}

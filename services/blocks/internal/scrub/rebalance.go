@@ -14,7 +14,7 @@ import (
 // rebalance moves some of what data directories have beyond their share to those
 // that have less.
 func (t *Tasks) rebalance(ctx context.Context, cursor []byte) (work.Step, error) {
-	r, err := t.store.Rebalance(ctx, decodeRebalanced(cursor))
+	r, err := t.store.Balancer.Rebalance(ctx, decodeRebalanced(cursor))
 	if err != nil {
 		return work.Step{}, err
 	}

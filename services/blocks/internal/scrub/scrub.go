@@ -174,8 +174,8 @@ func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
 		c = tally{at: prefix}
 	}
 	at := store.DecodeCursor(c.at[len(prefix):])
-	more, err := t.store.Walk(&at, piece, func(e segment.Entry) error {
-		n, err := t.store.Verify(ctx, e.Hash)
+	more, err := t.store.Scanner.Walk(&at, piece, func(e segment.Entry) error {
+		n, err := t.store.Reader.Verify(ctx, e.Hash)
 		switch {
 		case fault.Is(err, fault.Corrupt):
 			c.corrupt++ // it is logged and queued by now
@@ -201,10 +201,10 @@ func (t *Tasks) scrub(ctx context.Context, cursor []byte) (work.Step, error) {
 // this node does not even know of, the comparison of digests finds.
 func (t *Tasks) queueAll(ctx context.Context, cursor []byte) (work.Step, error) {
 	c := decodeTally(cursor)
-	if t.store.Wanted() > crowded {
+	if t.store.Resync.Wanted() > crowded {
 		return c.step(false), patience.Sleep(ctx, time.Second) // they are worked off meanwhile
 	}
-	hashes, err := t.store.Blocks(c.hash(), page)
+	hashes, err := t.store.Inventory.Blocks(c.hash(), page)
 	if err != nil {
 		return work.Step{}, err
 	}
@@ -212,7 +212,7 @@ func (t *Tasks) queueAll(ctx context.Context, cursor []byte) (work.Step, error) 
 	for i, h := range hashes {
 		want[i], c.at = index.Wanted{Hash: h}, h[:]
 	}
-	if err := t.store.Want(ctx, want); err != nil {
+	if err := t.store.Resync.Want(ctx, want); err != nil {
 		return work.Step{}, err
 	}
 	c.seen += int64(len(hashes))
@@ -228,7 +228,7 @@ func (t *Tasks) verifyAll(ctx context.Context, cursor []byte) (work.Step, error)
 	c := decodeTally(cursor)
 	var after index.OwnerID
 	copy(after[:], c.at)
-	last, n, err := t.store.SweepAfter(ctx, after)
+	last, n, err := t.store.Sweeper.SweepAfter(ctx, after)
 	if err != nil {
 		return work.Step{}, err
 	}
@@ -254,14 +254,14 @@ func (t *Tasks) recount(ctx context.Context, cursor []byte) (work.Step, error) {
 	}
 	leaf, began := blockapi.Leaf(binary.BigEndian.Uint16(c.at)), time.Now()
 	for time.Since(began) < piece {
-		next, found, err := t.store.NextLeaf(leaf)
+		next, found, err := t.store.Auditor.NextLeaf(leaf)
 		if err != nil {
 			return work.Step{}, err
 		}
 		if !found {
 			return c.counted(), nil
 		}
-		r, err := t.store.Recount(ctx, next, t.others(next))
+		r, err := t.store.Auditor.Recount(ctx, next, t.others(next))
 		if err != nil {
 			return work.Step{}, err
 		}
@@ -287,7 +287,7 @@ func (c tally) counted() work.Step {
 // verifyIndex has damage of the index logged: what it has lost, the recount and
 // the comparison with other nodes bring back.
 func (t *Tasks) verifyIndex(ctx context.Context, c tally) (work.Step, error) {
-	err := t.store.VerifyIndex(ctx, t.tasks[nodeapi.RepairBlockCounts].Rest)
+	err := t.store.Auditor.VerifyIndex(ctx, t.tasks[nodeapi.RepairBlockCounts].Rest)
 	switch {
 	case fault.Is(err, fault.Corrupt):
 		c.corrupt++
@@ -300,7 +300,7 @@ func (t *Tasks) verifyIndex(ctx context.Context, c tally) (work.Step, error) {
 }
 
 func (t *Tasks) recountLive(ctx context.Context, c tally) (work.Step, error) {
-	wrong, err := t.store.RecountLive(ctx, t.tasks[nodeapi.RepairBlockCounts].Rest)
+	wrong, err := t.store.Auditor.RecountLive(ctx, t.tasks[nodeapi.RepairBlockCounts].Rest)
 	if err != nil {
 		return work.Step{}, err
 	}
@@ -313,7 +313,7 @@ func (t *Tasks) recountLive(ctx context.Context, c tally) (work.Step, error) {
 // missing, the comparison of digests queues again.
 func (t *Tasks) unwant(ctx context.Context, cursor []byte) (work.Step, error) {
 	c := decodeTally(cursor)
-	last, n, err := t.store.Unwant(ctx, c.hash(), page)
+	last, n, err := t.store.Resync.Unwant(ctx, c.hash(), page)
 	if err != nil {
 		return work.Step{}, err
 	}

@@ -23,7 +23,7 @@ func TestCollectionWaitsForBlocksInUse(t *testing.T) {
 	}
 	for name, o := range owners {
 		r := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: name[0] == 's'}
-		if err := w.gc.suspectReleased(t.Context(), r); err != nil {
+		if err := w.Collector.suspectReleased(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -58,7 +58,7 @@ func TestCollectionWaitsForReadAnnouncementsAfterStart(t *testing.T) {
 	o := blocktest.Owner()
 	h := w.put(t, o, blocktest.Random(1000))
 	w.kill(o)
-	if err := w.gc.suspectReleased(t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: true}); err != nil {
+	if err := w.Collector.suspectReleased(t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Settled: true}); err != nil {
 		t.Fatal(err)
 	}
 	w.pass(grace)

@@ -14,14 +14,11 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
-// Blocks lists up to limit blocks in the order of hashes that come after a hash,
-// the zero hash: from the first.
-func (s *Store) Blocks(after object.Hash, limit int) (hashes []object.Hash, err error) {
-	err = s.index.View(func(r kv.Reader) error {
-		hashes, err = index.BlocksAfter(r, after, limit)
-		return err
-	})
-	return hashes, err
+// Auditor verifies the index, and corrects its derived data: digests, reference counts and the
+// usage of segments.
+type Auditor struct {
+	*storage
+	resync *ResyncQueue
 }
 
 // Recounted says what a recount of a leaf corrected.
@@ -39,8 +36,8 @@ type Recounted struct {
 }
 
 // NextLeaf is the first leaf from one on of which the index holds anything.
-func (s *Store) NextLeaf(from blockapi.Leaf) (next blockapi.Leaf, found bool, err error) {
-	err = s.index.View(func(r kv.Reader) error {
+func (au *Auditor) NextLeaf(from blockapi.Leaf) (next blockapi.Leaf, found bool, err error) {
+	err = au.index.View(func(r kv.Reader) error {
 		next, found, err = index.NextLeaf(r, from)
 		return err
 	})
@@ -54,10 +51,10 @@ const recounts = 20
 // from the references, and corrects what differs; that is durable when it
 // returns. others says that other nodes hold the leaf too: see index.CountAgain.
 // Errors: Conflict when the leaf changes again and again.
-func (s *Store) Recount(ctx context.Context, leaf blockapi.Leaf, others bool) (was Recounted, err error) {
+func (au *Auditor) Recount(ctx context.Context, leaf blockapi.Leaf, others bool) (was Recounted, err error) {
 	for range recounts {
 		var c index.Recount
-		err := s.index.View(func(r kv.Reader) (err error) {
+		err := au.index.View(func(r kv.Reader) (err error) {
 			c, err = index.CountAgain(r, leaf, others)
 			return err
 		})
@@ -65,7 +62,7 @@ func (s *Store) Recount(ctx context.Context, leaf blockapi.Leaf, others bool) (w
 			return was, err
 		}
 		done := false
-		err = s.committer.Update(ctx, func(tx *kv.Tx) (err error) {
+		err = au.committer.Update(ctx, func(tx *kv.Tx) (err error) {
 			done, err = index.Correct(tx, c)
 			return err
 		})
@@ -79,7 +76,7 @@ func (s *Store) Recount(ctx context.Context, leaf blockapi.Leaf, others bool) (w
 		was.Blocks += int64(len(c.Wrong))
 		was.Dropped += int64(len(c.Placeless) + len(c.Ownerless))
 		was.Listed += int64(len(c.Unlisted))
-		if err := s.missed(ctx, slices.Concat(c.Placeless, c.Ownerless)); err != nil || !c.More {
+		if err := au.missed(ctx, slices.Concat(c.Placeless, c.Ownerless)); err != nil || !c.More {
 			return was, err
 		}
 	}
@@ -87,7 +84,7 @@ func (s *Store) Recount(ctx context.Context, leaf blockapi.Leaf, others bool) (w
 }
 
 // missed queues the blocks of references that were dropped.
-func (s *Store) missed(ctx context.Context, dropped []index.Reference) error {
+func (au *Auditor) missed(ctx context.Context, dropped []index.Reference) error {
 	if len(dropped) == 0 {
 		return nil
 	}
@@ -95,13 +92,13 @@ func (s *Store) missed(ctx context.Context, dropped []index.Reference) error {
 	for _, ref := range dropped {
 		blocks[ref.Hash] = true
 	}
-	s.opts.Log.LogAttrs(ctx, slog.LevelError, "the index has lost blocks or their owners: fetching them from other nodes",
+	au.opts.Log.LogAttrs(ctx, slog.LevelError, "the index has lost blocks or their owners: fetching them from other nodes",
 		slog.Int("blocks", len(blocks)), slog.Int("references", len(dropped)))
 	var want []index.Wanted
 	for h := range blocks {
 		want = append(want, index.Wanted{Hash: h})
 	}
-	err := s.Want(ctx, want)
+	err := au.resync.Want(ctx, want)
 	if fault.Is(err, fault.Overloaded) {
 		return nil // the comparison of digests finds them
 	}
@@ -114,15 +111,17 @@ type Rest func(ctx context.Context, took time.Duration) error
 
 // VerifyIndex reads the whole index and checks what the disk gives back. Errors:
 // Corrupt; those of ctx and of rest.
-func (s *Store) VerifyIndex(ctx context.Context, rest Rest) error { return s.index.Verify(ctx, rest) }
+func (au *Auditor) VerifyIndex(ctx context.Context, rest Rest) error {
+	return au.index.Verify(ctx, rest)
+}
 
 // RecountLive counts what lives in each segment, and corrects what was stored of
 // it; blocks come and go meanwhile. It returns of how many segments that was
 // wrong. rest is called between pieces of work. Errors: those of ctx and of rest.
-func (s *Store) RecountLive(ctx context.Context, rest Rest) (wrong int, err error) {
+func (au *Auditor) RecountLive(ctx context.Context, rest Rest) (wrong int, err error) {
 	var live index.LiveCount
 	began := time.Now()
-	err = s.index.View(func(r kv.Reader) (err error) {
+	err = au.index.View(func(r kv.Reader) (err error) {
 		live, err = index.CountLive(r, func() error {
 			err := rest(ctx, time.Since(began))
 			began = time.Now()
@@ -135,64 +134,11 @@ func (s *Store) RecountLive(ctx context.Context, rest Rest) (wrong int, err erro
 	}
 	list := live.Adjustments()
 	for _, a := range list {
-		if err := s.committer.Update(ctx, func(tx *kv.Tx) error { return index.Adjust(tx, a) }); err != nil {
+		if err := au.committer.Update(ctx, func(tx *kv.Tx) error { return index.Adjust(tx, a) }); err != nil {
 			return 0, err
 		}
-		s.opts.Log.LogAttrs(ctx, slog.LevelError, "the live data of a segment was miscounted",
+		au.opts.Log.LogAttrs(ctx, slog.LevelError, "the live data of a segment was miscounted",
 			slog.String("segment", fmt.Sprintf("%016x", uint64(a.Segment))), slog.Int64("bytes", a.Bytes), slog.Int64("blocks", a.Blocks))
 	}
 	return len(list), nil
-}
-
-// Unwant takes up to limit wanted blocks that come after a hash off the queue,
-// and returns the last and how many they were.
-func (s *Store) Unwant(ctx context.Context, after object.Hash, limit int) (last object.Hash, n int, err error) {
-	var list []index.Wanted
-	err = s.index.View(func(r kv.Reader) error {
-		list, err = index.WantedAfter(r, after, false, limit)
-		return err
-	})
-	for _, w := range list {
-		if err == nil {
-			err = s.Settle(ctx, w)
-		}
-		last = w.Hash
-	}
-	return last, len(list), err
-}
-
-// Found is what the index knows of a block.
-type Found struct {
-	Present     bool
-	StoredBytes int64
-	References  int64
-	// Owners are some of those that refer to it.
-	Owners []blockapi.Owner
-}
-
-// Describe says what is known of a block, with up to owners of its owners. A
-// block that is known to be bad is not present.
-func (s *Store) Describe(h object.Hash, owners int) (f Found, err error) {
-	err = s.index.View(func(r kv.Reader) error {
-		b, found, err := index.FindBlock(r, h)
-		if err != nil || !found {
-			return err
-		}
-		f.Present, f.StoredBytes, f.References = !b.Missing(), b.StoredBytes, int64(b.Refs)
-		ids, err := index.OwnersOf(r, h, owners)
-		if err != nil {
-			return err
-		}
-		for _, id := range ids {
-			o, known, err := index.FindOwner(r, id)
-			if err != nil {
-				return err
-			}
-			if known {
-				f.Owners = append(f.Owners, o.Owner)
-			}
-		}
-		return nil
-	})
-	return f, err
 }

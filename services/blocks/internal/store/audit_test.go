@@ -46,7 +46,7 @@ func TestRecount(t *testing.T) {
 	w.put(t, owners[1], plain)
 	leaf := blockapi.LeafOf(h)
 	digests := func() blockapi.Digest {
-		d, err := w.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
+		d, err := w.Peer.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,15 +54,15 @@ func TestRecount(t *testing.T) {
 	}
 	recount := func(want Recounted) {
 		t.Helper()
-		if got, err := w.Recount(t.Context(), leaf, true); err != nil || got != want {
+		if got, err := w.Auditor.Recount(t.Context(), leaf, true); err != nil || got != want {
 			t.Fatalf("%+v, %v", got, err)
 		}
 	}
 	before := digests()
-	if next, found, err := w.NextLeaf(0); next != leaf || !found || err != nil {
+	if next, found, err := w.Auditor.NextLeaf(0); next != leaf || !found || err != nil {
 		t.Fatalf("leaf %x, %v, %v", next, found, err)
 	}
-	if _, found, err := w.NextLeaf(leaf + 1); found || err != nil {
+	if _, found, err := w.Auditor.NextLeaf(leaf + 1); found || err != nil {
 		t.Fatalf("a leaf after the only one, %v", err)
 	}
 	recount(Recounted{})
@@ -112,11 +112,11 @@ func TestRecountOfACrowdedLeaf(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	was, err := w.Recount(t.Context(), blockapi.LeafOf(first), false)
+	was, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(first), false)
 	if err != nil || was.Blocks != blocks || !was.Digest {
 		t.Errorf("corrected: %+v, %v", was, err)
 	}
-	if again, err := w.Recount(t.Context(), blockapi.LeafOf(first), false); err != nil || again != (Recounted{}) {
+	if again, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(first), false); err != nil || again != (Recounted{}) {
 		t.Errorf("once more: %+v, %v", again, err)
 	}
 }
@@ -138,31 +138,31 @@ func TestRecountMendsReferencesToNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	list := func() (blockapi.Page, error) {
-		return w.List(t.Context(), blockapi.Listing{Span: blockapi.One(h), Bytes: 1000})
+		return w.Peer.List(t.Context(), blockapi.Listing{Span: blockapi.One(h), Bytes: 1000})
 	}
 	if _, err := list(); !fault.Is(err, fault.Corrupt) {
 		t.Fatalf("the index is whole: %v", err)
 	}
-	if got, err := w.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (Recounted{Digest: true, Dropped: 2}) {
+	if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (Recounted{Digest: true, Dropped: 2}) {
 		t.Fatalf("%+v, %v", got, err)
 	}
-	if got, err := w.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (Recounted{}) {
+	if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), true); err != nil || got != (Recounted{}) {
 		t.Errorf("a second time: %+v, %v", got, err)
 	}
-	if page, err := list(); err != nil || len(page.Entries) != 0 || w.Wanted() != 1 {
-		t.Errorf("%+v, %v, %d queued", page, err, w.Wanted())
+	if page, err := list(); err != nil || len(page.Entries) != 0 || w.Resync.Wanted() != 1 {
+		t.Errorf("%+v, %v, %d queued", page, err, w.Resync.Wanted())
 	}
-	d, err := w.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
+	d, err := w.Peer.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
 	if err != nil || d.All.Refs != 1 || d.All.Blocks != 1 || !w.has(t, other) {
 		t.Errorf("%+v, %v", d.All, err)
 	}
 	for _, o := range owners { // as the resynchronisation does
-		if err := w.Take(t.Context(), o, blocktest.BlockOf(plain)); err != nil {
+		if err := w.Writer.Take(t.Context(), o, blocktest.BlockOf(plain)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, leaf := range []blockapi.Leaf{blockapi.LeafOf(h), blockapi.LeafOf(other)} {
-		if got, err := w.Recount(t.Context(), leaf, true); err != nil || got != (Recounted{}) {
+		if got, err := w.Auditor.Recount(t.Context(), leaf, true); err != nil || got != (Recounted{}) {
 			t.Errorf("after it came back: %+v, %v", got, err)
 		}
 	}
@@ -192,7 +192,7 @@ func TestRecountMendsLists(t *testing.T) {
 	}
 	recount := func(h object.Hash, others bool, want Recounted) {
 		t.Helper()
-		if got, err := w.Recount(t.Context(), blockapi.LeafOf(h), others); err != nil || got != want {
+		if got, err := w.Auditor.Recount(t.Context(), blockapi.LeafOf(h), others); err != nil || got != want {
 			t.Errorf("%+v, not %+v, %v", got, want, err)
 		}
 	}
@@ -213,10 +213,10 @@ func TestRecountMendsLists(t *testing.T) {
 	recount(second, false, Recounted{})
 	recount(second, true, Recounted{Digest: true, Blocks: 1, Dropped: 1})
 	recount(second, true, Recounted{})
-	if !w.has(t, second) || w.Wanted() != 1 {
-		t.Errorf("the block is gone, or not queued: %d", w.Wanted())
+	if !w.has(t, second) || w.Resync.Wanted() != 1 {
+		t.Errorf("the block is gone, or not queued: %d", w.Resync.Wanted())
 	}
-	if held, err := w.Refer(t.Context(), second, []blockapi.Owner{lost}); err != nil || !held { // as the resynchronisation does
+	if held, err := w.Writer.Refer(t.Context(), second, []blockapi.Owner{lost}); err != nil || !held { // as the resynchronisation does
 		t.Errorf("%v, %v", held, err)
 	}
 	recount(second, true, Recounted{})
@@ -232,7 +232,7 @@ func TestRecountLive(t *testing.T) {
 		t.Fatal(err)
 	}
 	quick := func(context.Context, time.Duration) error { return nil }
-	if n, err := w.RecountLive(t.Context(), quick); err != nil || n != 0 {
+	if n, err := w.Auditor.RecountLive(t.Context(), quick); err != nil || n != 0 {
 		t.Fatalf("%d wrong, %v", n, err)
 	}
 	first, second := append([]byte{'s'}, 0, 0, 0, 0, 0, 0, 0, 1), append([]byte{'s'}, 0, 0, 0, 0, 0, 0, 0, 2)
@@ -242,7 +242,7 @@ func TestRecountLive(t *testing.T) {
 	for range 8 {
 		busy.Go(func() { w.put(t, blocktest.Owner(), blocktest.Random(10_000)) })
 	}
-	n, err := w.RecountLive(t.Context(), quick)
+	n, err := w.Auditor.RecountLive(t.Context(), quick)
 	busy.Wait()
 	if err != nil || n != 2 {
 		t.Errorf("%d wrong, %v", n, err)
@@ -266,7 +266,7 @@ func TestRecountLive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for _, h := range alive {
@@ -274,7 +274,7 @@ func TestRecountLive(t *testing.T) {
 			t.Fatal("a block was given up with its segment")
 		}
 	}
-	if n, err := w.RecountLive(t.Context(), quick); err != nil || n != 0 {
+	if n, err := w.Auditor.RecountLive(t.Context(), quick); err != nil || n != 0 {
 		t.Errorf("%d wrong after the compaction, %v", n, err)
 	}
 }
@@ -316,23 +316,23 @@ func TestVerify(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o, plain := blocktest.Owner(), blocktest.Random(1000)
 			h := w.put(t, o, plain)
-			if n, err := w.Store.Verify(t.Context(), h); err != nil || n != 1000 {
+			if n, err := w.Reader.Verify(t.Context(), h); err != nil || n != 1000 {
 				t.Fatalf("whole: %d, %v", n, err)
 			}
-			queued := w.Wanted()
+			queued := w.Resync.Wanted()
 			damage(h)
-			if _, err := w.Store.Verify(t.Context(), h); !fault.Is(err, fault.Corrupt) || w.Wanted() != queued+1 {
-				t.Fatalf("damaged: %v, %d queued", err, w.Wanted()-queued)
+			if _, err := w.Reader.Verify(t.Context(), h); !fault.Is(err, fault.Corrupt) || w.Resync.Wanted() != queued+1 {
+				t.Fatalf("damaged: %v, %d queued", err, w.Resync.Wanted()-queued)
 			}
-			if err := w.Take(t.Context(), o, blocktest.BlockOf(plain)); err != nil { // as the resynchronisation does
+			if err := w.Writer.Take(t.Context(), o, blocktest.BlockOf(plain)); err != nil { // as the resynchronisation does
 				t.Fatal(err)
 			}
-			if n, err := w.Store.Verify(t.Context(), h); err != nil || n != 1000 {
+			if n, err := w.Reader.Verify(t.Context(), h); err != nil || n != 1000 {
 				t.Errorf("replaced: %d, %v", n, err)
 			}
 		})
 	}
-	if _, err := w.Store.Verify(t.Context(), object.Hash{1}); !fault.Is(err, fault.NotFound) {
+	if _, err := w.Reader.Verify(t.Context(), object.Hash{1}); !fault.Is(err, fault.NotFound) {
 		t.Errorf("no block: %v", err)
 	}
 }

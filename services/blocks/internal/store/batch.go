@@ -34,7 +34,7 @@ func newPending(owner blockapi.Owner, b blockapi.Block, at segment.Location) pen
 // batch stores many blocks with one sync per file and one commit, in the same order as Put. Until
 // then the index does not know them, and their segments are busy. It is not safe for concurrent use.
 type batch struct {
-	store   *Store
+	writer  *Writer
 	lane    segment.Lane
 	records []pending
 	bytes   int64
@@ -44,7 +44,7 @@ func (b *batch) add(ctx context.Context, owner blockapi.Owner, block blockapi.Bl
 	if slices.ContainsFunc(b.records, func(p pending) bool { return p.Hash == block.Hash && p.owner == owner }) {
 		return nil
 	}
-	at, err := b.store.append(ctx, block, volume.Placement{Version: owner.Version, Lane: b.lane})
+	at, err := b.writer.append(ctx, block, volume.Placement{Version: owner.Version, Lane: b.lane})
 	if err != nil {
 		return err
 	}
@@ -57,34 +57,35 @@ func (b *batch) add(ctx context.Context, owner blockapi.Owner, block blockapi.Bl
 
 // flush empties the batch. After an error its blocks may be lost.
 func (b *batch) flush(ctx context.Context) (err error) {
-	s, records := b.store, b.records
+	w := b.writer
+	records := b.records
 	if len(records) == 0 {
 		return nil
 	}
 	b.records, b.bytes = nil, 0
 	_, syncing := span.Start(ctx, "segment.sync")
 	for i := 0; i < len(records) && err == nil; i++ {
-		err = s.log.Sync(records[i].Location)
+		err = w.log.Sync(records[i].Location)
 	}
 	syncing.End(err)
 	if err == nil { // one request's timeout must not discard the blocks of earlier requests
-		err = s.indexRecords(context.WithoutCancel(ctx), s.committer.Update, records...)
+		err = w.indexRecords(context.WithoutCancel(ctx), w.committer.Update, records...)
 	}
 	for _, p := range records {
-		s.log.Settle(p.Location)
+		w.log.Settle(p.Location)
 	}
 	return err
 }
 
 // indexRecords adds durable records to the index in one commit. If a record replaces a missing
 // block, the failed repair of that block is retried at once, which takes it off the list of errors.
-func (s *Store) indexRecords(ctx context.Context, commit commit, records ...pending) error {
+func (w *Writer) indexRecords(ctx context.Context, commit commit, records ...pending) error {
 	repaired := false
 	err := commit(ctx, func(tx *kv.Tx) error {
 		for _, p := range records {
-			old, err := index.PutBlock(tx, s.touch(p.owner), p.Hash, index.Block{Location: p.Location, Encoding: p.Encoding, PlainBytes: p.PlainBytes})
+			old, err := index.PutBlock(tx, w.touch(p.owner), p.Hash, index.Block{Location: p.Location, Encoding: p.Encoding, PlainBytes: p.PlainBytes})
 			if err == nil && old.Missing() {
-				repaired, err = true, index.Expedite(tx, p.Hash, s.now())
+				repaired, err = true, index.Expedite(tx, p.Hash, w.now())
 			}
 			if err != nil {
 				return err
@@ -93,28 +94,28 @@ func (s *Store) indexRecords(ctx context.Context, commit commit, records ...pend
 		return nil
 	})
 	if repaired {
-		s.wakeUp()
+		w.resync.wakeUp()
 	}
 	return err
 }
 
-// TakeFunc stores a verified block from another node, like Store.Take.
+// TakeFunc stores a verified block from another node, like Writer.Take.
 type TakeFunc func(context.Context, blockapi.Owner, blockapi.Block) error
 
 // TakeMany runs fill, which may call take concurrently. The blocks share
 // syncs and commits, and are durable only when TakeMany returns nil.
-func (s *Store) TakeMany(ctx context.Context, fill func(take TakeFunc) error) error {
+func (w *Writer) TakeMany(ctx context.Context, fill func(take TakeFunc) error) error {
 	var mu sync.Mutex
-	b := batch{store: s}
+	b := batch{writer: w}
 	var failed error // a failed flush also loses the blocks of earlier calls
 	err := fill(func(ctx context.Context, owner blockapi.Owner, block blockapi.Block) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if failed = cmp.Or(failed, s.Writable()); failed == nil {
+		if failed = cmp.Or(failed, w.writable()); failed == nil {
 			failed = b.add(ctx, owner, block)
 		}
 		if failed == nil {
-			s.counters.Repaired.Add(1)
+			w.counters.Repaired.Add(1)
 		}
 		return failed
 	})

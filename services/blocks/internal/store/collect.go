@@ -2,10 +2,9 @@ package store
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,8 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/index"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -43,10 +44,10 @@ const (
 	markBegun   = "sweep.begun"  // when the last sweep began
 )
 
-// collector finds dead owners and drops what they leave. Nothing is deleted on
+// Collector finds dead owners and drops what they leave. Nothing is deleted on
 // a hint: an owner goes when, at least a grace after it was last touched and
 // another after it was first suspected, the verifier says that it is dead. Where
-// nobody told of that, not too many may go: see unexplained.
+// nobody told of that, not too many may go: see DeletionGuard.
 //
 // An owner that is settled was not only replaced: whoever wrote it is known to have
 // ended. Then nothing but reads may still need its blocks, and those that last say
@@ -55,12 +56,16 @@ const (
 // An owner that is touched between the verdict and the drop survives: it can
 // only be verified when its time is older than a grace, so a touch writes a new
 // time, and the drop, on the same committer, demands the old one.
-type collector struct {
-	store       *Store
-	hints       chan blockapi.Released
-	queued      atomic.Int64
-	unexplained unexplained
-	activity    activity
+type Collector struct {
+	*storage
+	guard  *DeletionGuard
+	stager *Stager
+	worker *work.Worker
+
+	hints          chan blockapi.Released
+	queued         atomic.Int64
+	cachedNonEmpty kv.Seen[bool]
+	activity       activity
 
 	// checking serializes passes over the queue; it guards from, before which
 	// the queue is known to be empty.
@@ -68,27 +73,30 @@ type collector struct {
 	from     time.Duration
 }
 
-func newCollector(s *Store, r kv.Reader) (*collector, error) {
-	c := &collector{store: s, hints: make(chan blockapi.Released, hintQueue)}
-	c.activity.init(s.now(), min(s.opts.Settled, blockapi.ReadingTime))
-	c.unexplained.store = s
-	n, without, err := index.QueueLen(r)
-	c.queued.Store(n)
-	c.unexplained.queued.Store(without)
-	return c, err
+func newCollector(st *storage, guard *DeletionGuard, stager *Stager) *Collector {
+	return &Collector{storage: st, guard: guard, stager: stager, hints: make(chan blockapi.Released, hintQueue)}
+}
+
+func (c *Collector) load(r kv.Reader) error {
+	c.activity.init(c.now(), min(c.opts.Settled, blockapi.ReadingTime))
+
+	all, unexplained, err := index.QueueLen(r)
+	c.queued.Store(all)
+	c.guard.queued.Store(unexplained)
+	return err
 }
 
 // hint takes a hint without waiting.
-func (c *collector) hint(r blockapi.Released) {
+func (c *Collector) hint(r blockapi.Released) {
 	select {
 	case c.hints <- r:
 	default:
-		c.store.counters.HintsLost.Add(1)
+		c.counters.HintsLost.Add(1)
 	}
 }
 
 // takeHints queues what hints mean until ctx ends.
-func (c *collector) takeHints(ctx context.Context) error {
+func (c *Collector) takeHints(ctx context.Context) error {
 	for {
 		var hints []blockapi.Released
 		select {
@@ -106,15 +114,15 @@ func (c *collector) takeHints(ctx context.Context) error {
 			}
 		}
 		if err := c.suspectReleased(ctx, hints...); err != nil && ctx.Err() == nil {
-			c.store.counters.HintsLost.Add(int64(len(hints)))
-			c.store.opts.Log.LogAttrs(ctx, slog.LevelWarn, "hints were lost", slog.Int("hints", len(hints)), slog.Any("error", err))
+			c.counters.HintsLost.Add(int64(len(hints)))
+			c.opts.Log.LogAttrs(ctx, slog.LevelWarn, "hints were lost", slog.Int("hints", len(hints)), slog.Any("error", err))
 		}
 	}
 }
 
 // suspectReleased queues the owners that hints mean: many in one commit.
-func (c *collector) suspectReleased(ctx context.Context, hints ...blockapi.Released) error {
-	c.store.closeAbandoned(ctx, func(o blockapi.Owner, _ *upload) bool {
+func (c *Collector) suspectReleased(ctx context.Context, hints ...blockapi.Released) error {
+	c.stager.closeAbandoned(ctx, func(o blockapi.Owner, _ *upload) bool {
 		return slices.ContainsFunc(hints, func(r blockapi.Released) bool { return r.Version == o.Version })
 	})
 	var settled, others []index.OwnerID
@@ -124,8 +132,8 @@ func (c *collector) suspectReleased(ctx context.Context, hints ...blockapi.Relea
 		}
 		c.activity.markSettled(settled)
 		err := errors.Join(
-			c.suspect(ctx, settled, c.store.opts.Settled, false),
-			c.suspect(ctx, others, c.store.opts.Grace, false))
+			c.suspect(ctx, settled, c.opts.Settled, false),
+			c.suspect(ctx, others, c.opts.Grace, false))
 		settled, others = settled[:0], others[:0]
 		return err
 	}
@@ -133,7 +141,7 @@ func (c *collector) suspectReleased(ctx context.Context, hints ...blockapi.Relea
 		var after index.OwnerID
 		for {
 			var owners []index.OwnerID
-			err := c.store.index.View(func(rd kv.Reader) (err error) {
+			err := c.index.View(func(rd kv.Reader) (err error) {
 				owners, err = index.OwnersReleased(rd, r, after, collectPage)
 				return err
 			})
@@ -161,18 +169,17 @@ func (c *collector) suspectReleased(ctx context.Context, hints ...blockapi.Relea
 
 // suspect queues owners for verification after a wait. unexplained says that nobody
 // told that they are gone.
-func (c *collector) suspect(ctx context.Context, owners []index.OwnerID, wait time.Duration, unexplained bool) error {
-	s := c.store
-	if room := max(0, s.opts.QueueLimit-c.queued.Load()); int64(len(owners)) > room {
-		s.counters.HintsLost.Add(int64(len(owners)) - room)
+func (c *Collector) suspect(ctx context.Context, owners []index.OwnerID, wait time.Duration, unexplained bool) error {
+	if room := max(0, c.opts.QueueLimit-c.queued.Load()); int64(len(owners)) > room {
+		c.counters.HintsLost.Add(int64(len(owners)) - room)
 		owners = owners[:room] // the sweep finds the others again
 	}
 	if len(owners) == 0 {
 		return nil
 	}
-	err := s.committer.Update(ctx, func(tx *kv.Tx) error {
+	err := c.committer.Update(ctx, func(tx *kv.Tx) error {
 		for _, o := range owners {
-			index.Enqueue(tx, index.Queued{Due: s.now() + wait, Owner: o, Unexplained: unexplained})
+			index.Enqueue(tx, index.Queued{Due: c.now() + wait, Owner: o, Unexplained: unexplained})
 		}
 		return nil
 	})
@@ -180,15 +187,14 @@ func (c *collector) suspect(ctx context.Context, owners []index.OwnerID, wait ti
 		c.queued.Add(int64(len(owners)))
 	}
 	if err == nil && unexplained {
-		c.unexplained.queued.Add(int64(len(owners)))
+		c.guard.queued.Add(int64(len(owners)))
 	}
 	return err
 }
 
 // Collect verifies every owner whose time in the queue has come and drops the
 // dead ones.
-func (s *Store) Collect(ctx context.Context) error {
-	c := s.gc
+func (c *Collector) Collect(ctx context.Context) error {
 	c.checking.Lock()
 	defer c.checking.Unlock()
 	if some, err := c.hasQueued(); err != nil || !some {
@@ -196,8 +202,8 @@ func (s *Store) Collect(ctx context.Context) error {
 	}
 	for ctx.Err() == nil {
 		var queue []index.Queued
-		err := s.index.View(func(r kv.Reader) (err error) {
-			queue, err = index.Due(r, c.from, s.now(), collectPage)
+		err := c.index.View(func(r kv.Reader) (err error) {
+			queue, err = index.Due(r, c.from, c.now(), collectPage)
 			return err
 		})
 		if err != nil || len(queue) == 0 {
@@ -211,9 +217,21 @@ func (s *Store) Collect(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// hasQueued reports whether the garbage collector's queue holds any manifest, even one that is not
+// due yet. The caller holds the mutex c.checking.
+func (c *Collector) hasQueued() (some bool, err error) {
+	return c.cachedNonEmpty.Get(c.committer, func() (bool, error) {
+		err = c.index.View(func(r kv.Reader) error {
+			first, err := index.Due(r, c.from, math.MaxInt64, 1)
+			some = len(first) > 0
+			return err
+		})
+		return some, err
+	})
+}
+
 // check settles entries of the queue: their owners are dropped, cleared, or queued again.
-func (c *collector) check(ctx context.Context, queue []index.Queued) error {
-	s := c.store
+func (c *Collector) check(ctx context.Context, queue []index.Queued) error {
 	var g errgroup.Group
 	g.SetLimit(settling)
 	var ask []blockapi.Owner
@@ -228,11 +246,11 @@ func (c *collector) check(ctx context.Context, queue []index.Queued) error {
 			g.Go(func() error { return c.dequeue(ctx, e) })
 			continue
 		}
-		grace := s.opts.Grace
+		grace := c.opts.Grace
 		if c.activity.isSettled(e.Owner) {
-			grace = s.opts.Settled
+			grace = c.opts.Settled
 		}
-		if at := max(o.Touched+grace, c.activity.readUntil(o.Version)); s.now() < at {
+		if at := max(o.Touched+grace, c.activity.readUntil(o.Version)); c.now() < at {
 			g.Go(func() error { return c.requeue(ctx, e, at, e.Tries) })
 			continue
 		}
@@ -245,13 +263,12 @@ func (c *collector) check(ctx context.Context, queue []index.Queued) error {
 }
 
 // settle does what follows from a verdict.
-func (c *collector) settle(ctx context.Context, e index.Queued, o index.Owner, verdict blockapi.Verdict) error {
-	s := c.store
-	if s.opts.Damaged() { // others may refer to the same blocks
+func (c *Collector) settle(ctx context.Context, e index.Queued, o index.Owner, verdict blockapi.Verdict) error {
+	if c.opts.Damaged() { // others may refer to the same blocks
 		verdict = blockapi.Unknown
 	}
 	if verdict == blockapi.Dead && e.Unexplained {
-		if held, err := c.unexplained.withheld(); err != nil {
+		if held, err := c.guard.withheld(); err != nil {
 			return err
 		} else if held {
 			verdict = blockapi.Unknown
@@ -263,12 +280,12 @@ func (c *collector) settle(ctx context.Context, e index.Queued, o index.Owner, v
 	case blockapi.Dead:
 		return c.drop(ctx, e, o)
 	}
-	wait := patience.BackoffDelay(s.opts.Grace, maxBackoff, int(min(e.Tries, 16)))
-	return c.requeue(ctx, e, s.now()+wait, e.Tries+1)
+	wait := patience.BackoffDelay(c.opts.Grace, maxBackoff, int(min(e.Tries, 16)))
+	return c.requeue(ctx, e, c.now()+wait, e.Tries+1)
 }
 
-func (c *collector) owner(id index.OwnerID) (o index.Owner, found bool, err error) {
-	err = c.store.index.View(func(r kv.Reader) error {
+func (c *Collector) owner(id index.OwnerID) (o index.Owner, found bool, err error) {
+	err = c.index.View(func(r kv.Reader) error {
 		o, found, err = index.FindOwner(r, id)
 		return err
 	})
@@ -276,19 +293,18 @@ func (c *collector) owner(id index.OwnerID) (o index.Owner, found bool, err erro
 }
 
 // verify asks about owners, all at once; no answer is Unknown.
-func (c *collector) verify(ctx context.Context, owners []blockapi.Owner) []blockapi.Verdict {
-	s := c.store
+func (c *Collector) verify(ctx context.Context, owners []blockapi.Owner) []blockapi.Verdict {
 	verdicts := make([]blockapi.Verdict, len(owners))
-	if s.opts.Verifier == nil || len(owners) == 0 {
+	if c.opts.Verifier == nil || len(owners) == 0 {
 		return verdicts
 	}
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
-	s.counters.Verified.Add(int64(len(owners)))
-	for i, j := range s.opts.Verifier.VerifyMany(ctx, owners) {
+	c.counters.Verified.Add(int64(len(owners)))
+	for i, j := range c.opts.Verifier.VerifyMany(ctx, owners) {
 		if j.Err != nil || j.Verdict != blockapi.Alive && j.Verdict != blockapi.Dead {
-			s.counters.Unknown.Add(1)
-			s.opts.Log.LogAttrs(ctx, slog.LevelDebug, "an owner could not be verified", slog.Any("error", j.Err))
+			c.counters.Unknown.Add(1)
+			c.opts.Log.LogAttrs(ctx, slog.LevelDebug, "an owner could not be verified", slog.Any("error", j.Err))
 			continue
 		}
 		verdicts[i] = j.Verdict
@@ -298,8 +314,7 @@ func (c *collector) verify(ctx context.Context, owners []blockapi.Owner) []block
 
 // drop takes all references of a dead owner away, page by page. The owner and its entry in the
 // queue go with the last of them.
-func (c *collector) drop(ctx context.Context, e index.Queued, o index.Owner) error {
-	s := c.store
+func (c *Collector) drop(ctx context.Context, e index.Queued, o index.Owner) error {
 	for {
 		hashes, err := c.blocks(e.Owner)
 		if err != nil {
@@ -307,7 +322,7 @@ func (c *collector) drop(ctx context.Context, e index.Queued, o index.Owner) err
 		}
 		var kept bool
 		last := len(hashes) < index.MaxDrop // whoever adds one meanwhile touches the owner
-		err = s.committer.Update(ctx, func(tx *kv.Tx) (err error) {
+		err = c.committer.Update(ctx, func(tx *kv.Tx) (err error) {
 			if kept, err = index.DropRefs(tx, e.Owner, o.Touched, hashes); err != nil || kept || !last {
 				return err
 			}
@@ -319,25 +334,25 @@ func (c *collector) drop(ctx context.Context, e index.Queued, o index.Owner) err
 		case err != nil:
 			return err
 		case kept:
-			return c.requeue(ctx, e, s.now()+s.opts.Grace, e.Tries)
+			return c.requeue(ctx, e, c.now()+c.opts.Grace, e.Tries)
 		case last:
-			s.counters.OwnersDropped.Add(1)
+			c.counters.OwnersDropped.Add(1)
 			c.dequeued(e)
 			return nil
 		}
 	}
 }
 
-func (c *collector) blocks(o index.OwnerID) (hashes []hash, err error) {
-	err = c.store.index.View(func(r kv.Reader) error {
+func (c *Collector) blocks(o index.OwnerID) (hashes []hash, err error) {
+	err = c.index.View(func(r kv.Reader) error {
 		hashes, err = index.BlocksOf(r, o, index.MaxDrop)
 		return err
 	})
 	return hashes, err
 }
 
-func (c *collector) dequeue(ctx context.Context, e index.Queued) error {
-	err := c.store.committer.Update(ctx, func(tx *kv.Tx) error {
+func (c *Collector) dequeue(ctx context.Context, e index.Queued) error {
+	err := c.committer.Update(ctx, func(tx *kv.Tx) error {
 		index.Dequeue(tx, e)
 		return nil
 	})
@@ -348,154 +363,49 @@ func (c *collector) dequeue(ctx context.Context, e index.Queued) error {
 }
 
 // dequeued notes that an entry of the queue has gone.
-func (c *collector) dequeued(e index.Queued) {
+func (c *Collector) dequeued(e index.Queued) {
 	c.queued.Add(-1)
 	c.activity.forget(e.Owner)
 	if e.Unexplained {
-		c.unexplained.queued.Add(-1)
+		c.guard.queued.Add(-1)
 	}
 }
 
-func (c *collector) requeue(ctx context.Context, e index.Queued, due time.Duration, tries uint32) error {
-	return c.store.committer.Update(ctx, func(tx *kv.Tx) error {
+func (c *Collector) requeue(ctx context.Context, e index.Queued, due time.Duration, tries uint32) error {
+	return c.committer.Update(ctx, func(tx *kv.Tx) error {
 		index.Dequeue(tx, e)
 		index.Enqueue(tx, index.Queued{Due: due, Owner: e.Owner, Tries: tries, Unexplained: e.Unexplained})
 		return nil
 	})
 }
 
-// Sweep verifies all owners that were not touched for a grace, and queues
-// those that look dead, so that lost hints and crashed uploads leak nothing
-// for ever. It goes on where an interrupted one stopped.
-func (s *Store) Sweep(ctx context.Context) error {
-	after, begun, err := s.gc.sweepState()
-	if err != nil {
-		return err
-	}
-	if after == (index.OwnerID{}) {
-		begun = s.now()
-	}
-	for {
-		if err := s.gc.awaitRoom(ctx); err != nil {
-			return err
-		}
-		began := time.Now()
-		next, n, err := s.SweepAfter(ctx, after)
+// ForgetOwners drops the records of owners that refer to nothing here any
+// more. One that may be touched without a new time is left to the sweep.
+func (c *Collector) ForgetOwners(ctx context.Context, owners []blockapi.Owner) error {
+	for _, o := range owners {
+		id := index.IDOf(o)
+		known, found, err := c.owner(id)
 		if err != nil {
 			return err
 		}
-		if err := s.gc.saveSweep(ctx, next, begun); err != nil {
+		left, err := c.blocks(id)
+		if err != nil {
 			return err
 		}
-		if after = next; after == (index.OwnerID{}) {
-			s.workers.sweep.Progress("100 %%")
-			return nil
+		if !found || len(left) > 0 || c.now()-known.Touched < c.opts.Grace/10 {
+			continue
 		}
-		s.workers.sweep.Progress("%s", Share(after[:]))
-		if n > 0 {
-			if err := s.workers.sweep.Rest(ctx, time.Since(began)); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-// awaitRoom waits until the queue has room for what a piece of a sweep may find.
-func (c *collector) awaitRoom(ctx context.Context) error {
-	for c.queued.Load() > max(0, c.store.opts.QueueLimit-collectPage) && c.queued.Load() > 0 {
-		if err := patience.Sleep(ctx, time.Second); err != nil {
+		err = c.committer.Update(ctx, func(tx *kv.Tx) error {
+			_, err := index.ForgetOwner(tx, id, known.Touched)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// SweepAfter is a piece of a sweep: it looks at the owners that follow after (the
-// zero id: from the first), and returns the last it saw, zero when there are no
-// more, and how many it asked the metadata about.
-func (s *Store) SweepAfter(ctx context.Context, after index.OwnerID) (last index.OwnerID, asked int, err error) {
-	owners, err := s.gc.ripe(after)
-	if err != nil || len(owners.seen) == 0 {
-		return index.OwnerID{}, 0, err
-	}
-	asked = len(owners.old)
-	ask, dead := make([]blockapi.Owner, asked), []index.OwnerID(nil)
-	for i, o := range owners.old {
-		ask[i] = o.Owner
-	}
-	for i, verdict := range s.gc.verify(ctx, ask) {
-		if verdict == blockapi.Dead {
-			dead = append(dead, index.IDOf(ask[i]))
-		}
-	}
-	if ctx.Err() != nil {
-		return after, 0, ctx.Err()
-	}
-	if len(dead) > 0 {
-		if err := s.gc.suspect(ctx, dead, s.opts.Grace, true); err != nil {
-			return after, 0, err
-		}
-	}
-	return owners.seen[len(owners.seen)-1], asked, nil
-}
-
-// Share says for people how far a walk in the order of evenly spread keys has
-// come that stands at key.
-func Share(key []byte) string {
-	var at [2]byte
-	copy(at[:], key)
-	return fmt.Sprintf("%.1f %%", float64(binary.BigEndian.Uint16(at[:]))/(1<<16)*100)
-}
-
-// page is a stretch of owners, and those of them that are old enough.
-type page struct {
-	seen []index.OwnerID
-	old  []index.Owner
-}
-
-func (c *collector) ripe(after index.OwnerID) (p page, err error) {
-	s := c.store
-	err = s.index.View(func(r kv.Reader) error {
-		p.seen, err = index.Owners(r, after, collectPage)
-		for _, id := range p.seen {
-			o, found, err := index.FindOwner(r, id)
-			if err != nil {
-				return err
-			}
-			if found && s.now() >= o.Touched+s.opts.Grace {
-				p.old = append(p.old, o)
-			}
-		}
-		return err
-	})
-	return p, err
-}
-
-func (c *collector) sweepState() (after index.OwnerID, begun time.Duration, err error) {
-	now, err := c.store.cached.sweep.Get(c.store.committer, func() (now sweepState, err error) {
-		err = c.store.index.View(func(r kv.Reader) error {
-			v, _, err := index.Mark(r, markCursor)
-			copy(now.after[:], v)
-			if err == nil {
-				now.begun, err = timeMark(r, markBegun)
-			}
-			return err
-		})
-		return now, err
-	})
-	return now.after, now.begun, err
-}
-
-func (c *collector) saveSweep(ctx context.Context, after index.OwnerID, begun time.Duration) error {
-	return c.store.committer.Update(ctx, func(tx *kv.Tx) error {
-		index.SetMark(tx, markCursor, after[:])
-		index.SetMark(tx, markBegun, encodeTime(begun))
-		return nil
-	})
-}
-
-// sweepDue reports whether a sweep is under way or it is time for the next.
-func (c *collector) sweepDue() (bool, error) {
-	after, begun, err := c.sweepState()
-	return after != (index.OwnerID{}) || c.store.window().Due(time.Now(), c.store.now()-begun, c.store.opts.SweepEvery), err
-}
+// Written reports whether somebody writes a version, or did a moment ago: its blocks may
+// be needed although nothing refers to them yet.
+func (c *Collector) Written(v object.VersionID) bool { return c.activity.beingWritten(v, c.now()) }

@@ -39,7 +39,7 @@ func TestCompactionReclaims(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	after, err := w.Usage()
@@ -81,7 +81,7 @@ func TestAFullDiskGetsBackWhatIsDead(t *testing.T) {
 	before := w.log.Statuses()[0].UsedBytes
 	w.pass(2 * grace)
 	w.collect(t)
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	check := func(when string) {
@@ -119,7 +119,7 @@ func TestAFullDiskKeepsWhatTheIndexLost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if err := w.log.Read(lost.Location, make([]byte, lost.StoredBytes)); err != nil {
@@ -157,7 +157,7 @@ func compactBesideRequests(t *testing.T, room func(*Options)) {
 		})
 	}
 	for range 5 {
-		if err := w.Compact(t.Context()); err != nil {
+		if err := w.Compactor.Compact(t.Context()); err != nil {
 			t.Error(err)
 		}
 	}
@@ -176,10 +176,10 @@ func TestCompactionKeepsWhatItCannotRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	spoil(t, w, b.Location)
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := w.Get(t.Context(), alive[0]); !fault.Is(err, fault.Corrupt) {

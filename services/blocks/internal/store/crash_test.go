@@ -69,7 +69,7 @@ func writeUntilKilled(dir, dirs string) error {
 						return
 					}
 					w.kill(d)
-					if err := w.gc.suspectReleased(context.Background(), blockapi.Released{Bucket: d.Bucket, Key: d.Key, Version: d.Version}); err != nil {
+					if err := w.Collector.suspectReleased(context.Background(), blockapi.Released{Bucket: d.Bucket, Key: d.Key, Version: d.Version}); err != nil {
 						failed <- err
 						return
 					}
@@ -80,22 +80,22 @@ func writeUntilKilled(dir, dirs string) error {
 	go func() {
 		for {
 			w.pass(2 * grace)
-			if err := w.Collect(context.Background()); err != nil {
+			if err := w.Collector.Collect(context.Background()); err != nil {
 				failed <- err
 			}
-			if err := w.Compact(context.Background()); err != nil {
+			if err := w.Compactor.Compact(context.Background()); err != nil {
 				failed <- err
 			}
 		}
 	}()
 	go func() {
 		for ctx := context.Background(); dirs != ""; {
-			if err := w.Drain(ctx); err != nil {
+			if err := w.Balancer.Drain(ctx); err != nil {
 				failed <- err
 			}
 			for r := (Rebalanced{}); !r.Done; {
 				var err error
-				if r, err = w.Rebalance(ctx, r); err != nil {
+				if r, err = w.Balancer.Rebalance(ctx, r); err != nil {
 					failed <- err
 					return
 				}
@@ -184,7 +184,7 @@ func killAndCheck(t *testing.T, dir, dirs string, n int, acked map[object.Hash]b
 // files in use end with a whole record. Other files may keep a torn end as dead bytes.
 func checkSegments(t *testing.T, w *world) {
 	t.Helper()
-	usage, err := w.usage()
+	usage, err := w.Inventory.usage()
 	if err != nil {
 		t.Fatal(err)
 	}

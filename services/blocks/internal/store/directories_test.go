@@ -86,7 +86,7 @@ func (w *world) refuse(t testing.TB, config, advice string) {
 // directory is how the directory with a name fares.
 func (w *world) directory(t testing.TB, name string) Directory {
 	t.Helper()
-	all, err := w.Directories()
+	all, err := w.Inventory.Directories()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func (w *world) all(t testing.TB, hashes []object.Hash) {
 		if !w.has(t, h) {
 			t.Fatalf("block %s is gone", h)
 		}
-		if _, err := w.Store.Verify(context.Background(), h); err != nil {
+		if _, err := w.Reader.Verify(context.Background(), h); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -169,7 +169,7 @@ func TestOneDirectoryBecomesSeveralAndOneAgain(t *testing.T) {
 	w.refuse(t, "main", "ro until it is empty")
 	w.start(t)
 	w.reconfigure(t, "main,%a=ro")
-	if err := w.Drain(t.Context()); err != nil {
+	if err := w.Balancer.Drain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if d := w.directory(t, "a"); d.State != volume.Empty || d.LiveBlocks != 0 || d.UsedBytes != 0 {
@@ -256,7 +256,7 @@ func TestDrainUnderReadersAndWriters(t *testing.T) {
 			}
 		})
 	}
-	err := w.Drain(t.Context())
+	err := w.Balancer.Drain(t.Context())
 	close(stop)
 	wg.Wait()
 	if err != nil {
@@ -290,7 +290,7 @@ func TestDrainKeepsWhatItCannotRead(t *testing.T) {
 	}
 	w.reconfigure(t, "%a=ro,%b")
 	for range 2 {
-		if err := w.Drain(t.Context()); err != nil {
+		if err := w.Balancer.Drain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -302,15 +302,15 @@ func TestDrainKeepsWhatItCannotRead(t *testing.T) {
 	if _, err := w.Get(t.Context(), bad); !fault.Is(err, fault.Corrupt) {
 		t.Fatalf("a spoilt block: %v", err)
 	}
-	owner, _, err := w.Owner(bad)
+	owner, _, err := w.Inventory.Owner(bad)
 	if err != nil {
 		t.Fatal(err)
 	}
 	plain := blocktest.Random(10) // any content: what is checked is the place
-	if err := w.Take(t.Context(), owner, blockapi.Block{Hash: bad, PlainBytes: 10, Data: plain}); err != nil {
+	if err := w.Writer.Take(t.Context(), owner, blockapi.Block{Hash: bad, PlainBytes: 10, Data: plain}); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Drain(t.Context()); err != nil {
+	if err := w.Balancer.Drain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if d := w.directory(t, "a"); d.State != volume.Empty {
@@ -342,7 +342,7 @@ func TestRebalance(t *testing.T) {
 	var r Rebalanced
 	for steps := 0; !r.Done; steps++ {
 		var err error
-		if r, err = w.Rebalance(t.Context(), r); err != nil || steps > 100 {
+		if r, err = w.Balancer.Rebalance(t.Context(), r); err != nil || steps > 100 {
 			t.Fatalf("%d steps, %v", steps, err)
 		}
 	}
@@ -359,7 +359,7 @@ func TestRebalance(t *testing.T) {
 	sums(t, w)
 	w.restart(t)
 	w.all(t, hashes)
-	if again, err := w.Rebalance(t.Context(), Rebalanced{}); err != nil || !again.Done || again.MovedBytes > 0 {
+	if again, err := w.Balancer.Rebalance(t.Context(), Rebalanced{}); err != nil || !again.Done || again.MovedBytes > 0 {
 		t.Errorf("a second one: %+v, %v", again, err)
 	}
 }
@@ -372,13 +372,13 @@ func TestRebalanceGoesOn(t *testing.T) {
 		hashes = append(hashes, w.put(t, blocktest.Owner(), blocktest.Random(1<<20)))
 	}
 	w.reconfigure(t, "%a=4GB,%b=4GB")
-	r, err := w.Rebalance(t.Context(), Rebalanced{})
+	r, err := w.Balancer.Rebalance(t.Context(), Rebalanced{})
 	if err != nil || r.At == 0 || r.MovedBytes < 16<<20 || r.MovedBytes > 18<<20 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	w.restart(t)
 	for !r.Done {
-		if r, err = w.Rebalance(t.Context(), r); err != nil {
+		if r, err = w.Balancer.Rebalance(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -432,10 +432,10 @@ func TestLostDirectory(t *testing.T) {
 			t.Fatalf("lost %v, but %d owners", gone, n)
 		}
 	}
-	if p, err := w.List(t.Context(), blockapi.Listing{Span: blockapi.PartitionSpan(0, 0), Bytes: 1 << 20}); err != nil || len(p.Entries) == 0 {
+	if p, err := w.Peer.List(t.Context(), blockapi.Listing{Span: blockapi.PartitionSpan(0, 0), Bytes: 1 << 20}); err != nil || len(p.Entries) == 0 {
 		t.Fatalf("a listing after the loss: %d entries, %v", len(p.Entries), err)
 	}
-	if m := w.members.held[3]; m.Complete || m.Since != 1 {
+	if m := w.Partitions.held[3]; m.Complete || m.Since != 1 {
 		t.Errorf("it still stands for a partition: %+v", m)
 	}
 	sums(t, w)
@@ -468,7 +468,7 @@ func TestLostDirectoryComesBack(t *testing.T) {
 		t.Errorf("%d blocks are still missing, or the index needs a rebuild", len(missing))
 	}
 	hashes := append(before, w.contents(t, 60)...)
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	d := w.directory(t, "b")

@@ -42,7 +42,7 @@ func TestARealFullDisk(t *testing.T) {
 			w.all(t, hashes)
 			// A larger one is added, and the full one drained.
 			w.reconfigure(t, "%a=ro,%b=2MB,%c=80MB")
-			if err := w.Drain(t.Context()); err != nil {
+			if err := w.Balancer.Drain(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			w.reconfigure(t, "%b=2MB,%c=80MB")

@@ -17,7 +17,7 @@ import (
 
 func (w *world) missing(t testing.TB) []object.Hash {
 	t.Helper()
-	hashes, err := w.Missing(object.Hash{}, 1<<20)
+	hashes, err := w.Inventory.Missing(object.Hash{}, 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,13 +45,13 @@ func TestPutReplacesASilentlyCorruptCopy(t *testing.T) {
 
 func TestConfirmRefusesASilentlyCorruptCopy(t *testing.T) {
 	s, o := withSilentCorruption(t)
-	require.NoError(s.t, s.Follow(t.Context(), &layout.Ring{Epoch: 1, Bits: 1, Nodes: []object.NodeID{testNode}, Assign: [][]uint16{{0}, {0}}}, testNode))
+	require.NoError(s.t, s.Partitions.Follow(t.Context(), &layout.Ring{Epoch: 1, Bits: 1, Nodes: []object.NodeID{testNode}, Assign: [][]uint16{{0}, {0}}}, testNode))
 	leaving := object.NewNodeID()
-	lacking, err := s.Confirm(t.Context(), 1, leaving, []blockapi.Entry{{Hash: o.blocks[0].Hash, Owners: []blockapi.Owner{o.owner}}})
+	lacking, err := s.Peer.Confirm(t.Context(), 1, leaving, []blockapi.Entry{{Hash: o.blocks[0].Hash, Owners: []blockapi.Owner{o.owner}}})
 	if err != nil || len(lacking) != 1 {
 		t.Fatalf("the other node may delete the last good copy: lacking %v, %v", lacking, err)
 	}
-	if due, _, err := s.Due(9); err != nil || len(due) != 1 || due[0].From != leaving || !due[0].Suspect {
+	if due, _, err := s.Resync.Due(9); err != nil || len(due) != 1 || due[0].From != leaving || !due[0].Suspect {
 		t.Errorf("the repair is not queued: %+v, %v", due, err)
 	}
 }
@@ -59,7 +59,7 @@ func TestConfirmRefusesASilentlyCorruptCopy(t *testing.T) {
 func TestFetchNoticeVerifiesTheLocalCopy(t *testing.T) {
 	s, o := withSilentCorruption(t)
 	require.NoError(s.t, s.Fetch(t.Context(), epoch, blocktest.Owner(), o.hashes(), object.NewNodeID()))
-	if s.Wanted() != 1 {
+	if s.Resync.Wanted() != 1 {
 		t.Error("the block is not fetched")
 	}
 }
@@ -67,12 +67,12 @@ func TestFetchNoticeVerifiesTheLocalCopy(t *testing.T) {
 func TestMissingBlockStaysListedUntilItIsDeleted(t *testing.T) {
 	s, o := withSilentCorruption(t)
 	s.check()
-	_, _, err := s.Unwant(t.Context(), object.Hash{}, 9)
+	_, _, err := s.Resync.Unwant(t.Context(), object.Hash{}, 9)
 	require.NoError(s.t, err)
 	s.reboot(true)
-	require.NoError(s.t, s.QueueMissing(t.Context()))
-	if !slices.Equal(s.missing(t), o.hashes()) || s.Wanted() != 1 {
-		t.Fatalf("after clearing the queue and a restart: missing %v, %d queued", s.missing(t), s.Wanted())
+	require.NoError(s.t, s.Resync.QueueMissing(t.Context()))
+	if !slices.Equal(s.missing(t), o.hashes()) || s.Resync.Wanted() != 1 {
+		t.Fatalf("after clearing the queue and a restart: missing %v, %d queued", s.missing(t), s.Resync.Wanted())
 	}
 	require.NoError(s.t, s.delete())
 	if missing := s.missing(t); len(missing) > 0 {
@@ -131,15 +131,15 @@ func TestCorruptRecordHeaderLosesNoBlock(t *testing.T) {
 		s.disk.flipBit(path, at.Offset-20)
 	}
 	o := s.objects[0]
-	if good, err := s.Check(t.Context(), o.blocks[0].Hash); good || err != nil {
+	if good, err := s.Reader.Check(t.Context(), o.blocks[0].Hash); good || err != nil {
 		t.Fatalf("the corrupt header passes verification: %v", err)
 	}
-	if repaired, err := s.RepairHeader(t.Context(), o.owner, o.blocks[0].Hash); !repaired || err != nil || len(s.missing(t)) > 0 {
+	if repaired, err := s.Writer.RepairHeader(t.Context(), o.owner, o.blocks[0].Hash); !repaired || err != nil || len(s.missing(t)) > 0 {
 		t.Errorf("the header is not repaired: %v", err)
 	}
 	s.use[1] = "=ro"
 	s.reboot(true)
-	require.NoError(s.t, s.Drain(t.Context()))
+	require.NoError(s.t, s.Balancer.Drain(t.Context()))
 	if d := s.directory(t, "b"); d.State != volume.Empty {
 		t.Errorf("the drain stops at the corrupt header: %+v", d)
 	}

@@ -65,7 +65,7 @@ func TestDigestsFollowTheReferences(t *testing.T) {
 			w.mu.Unlock()
 		case 4:
 			e := []blockapi.Entry{{Hash: b.Hash, Owners: []blockapi.Owner{o}}}
-			if err := w.Give(t.Context(), epoch, e); err != nil {
+			if err := w.Peer.Give(t.Context(), epoch, e); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -118,7 +118,7 @@ func TestListing(t *testing.T) {
 		var last object.Hash
 		l := blockapi.Listing{Span: blockapi.PartitionSpan(0, 0), Bytes: bytes}
 		for {
-			p, err := w.List(t.Context(), l)
+			p, err := w.Peer.List(t.Context(), l)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -139,7 +139,7 @@ func TestListing(t *testing.T) {
 			t.Errorf("pages of %d bytes: %d references, want %d", bytes, len(got), len(want))
 		}
 	}
-	if _, err := w.List(t.Context(), blockapi.Listing{Span: blockapi.One(object.Hash{}), After: []byte("x")}); !fault.Is(err, fault.Invalid) {
+	if _, err := w.Peer.List(t.Context(), blockapi.Listing{Span: blockapi.One(object.Hash{}), After: []byte("x")}); !fault.Is(err, fault.Invalid) {
 		t.Errorf("a cursor that is none: %v", err)
 	}
 }
@@ -149,20 +149,20 @@ func TestListing(t *testing.T) {
 func TestEpochsAreDurable(t *testing.T) {
 	w := newWorld(t)
 	h := w.put(t, blocktest.Owner(), blocktest.Random(10))
-	if e, err := w.Adopt(t.Context(), 7); err != nil || e != 7 {
+	if e, err := w.Fence.Adopt(t.Context(), 7); err != nil || e != 7 {
 		t.Fatalf("%d, %v", e, err)
 	}
-	if e, err := w.Adopt(t.Context(), 3); err != nil || e != 7 {
+	if e, err := w.Fence.Adopt(t.Context(), 3); err != nil || e != 7 {
 		t.Fatalf("an older one: %d, %v", e, err)
 	}
 	w.restart(t)
 	if _, err := w.Reference(t.Context(), 6, blocktest.Owner(), []object.Hash{h}); !fault.Is(err, fault.OldEpoch) {
 		t.Errorf("after a restart: %v", err)
 	}
-	if _, err := w.List(t.Context(), blockapi.Listing{Epoch: 9, Span: blockapi.One(h)}); err != nil || w.Epoch() != 9 {
+	if _, err := w.Peer.List(t.Context(), blockapi.Listing{Epoch: 9, Span: blockapi.One(h)}); err != nil || w.Epoch() != 9 {
 		t.Errorf("epoch %d after a listing of 9: %v", w.Epoch(), err)
 	}
-	if err := w.Give(t.Context(), 8, []blockapi.Entry{{Hash: h, Owners: []blockapi.Owner{blocktest.Owner()}}}); !fault.Is(err, fault.OldEpoch) {
+	if err := w.Peer.Give(t.Context(), 8, []blockapi.Entry{{Hash: h, Owners: []blockapi.Owner{blocktest.Owner()}}}); !fault.Is(err, fault.OldEpoch) {
 		t.Errorf("a drop that was decided by an older ring: %v", err)
 	}
 }
@@ -176,14 +176,14 @@ func TestMembership(t *testing.T) {
 	joint := first.Begin(layout.Assignment{Nodes: first.Nodes, Assign: [][]uint16{{0}, {0}}})
 	check := func(p layout.Partition, since uint64, complete, member bool) {
 		t.Helper()
-		m, is := w.Held(p)
+		m, is := w.Partitions.Held(p)
 		if is != member || is && (m.Since != since || m.Complete != complete) {
 			t.Errorf("partition %d: %+v, member %v", p, m, is)
 		}
 	}
 	follow := func(r *layout.Ring) {
 		t.Helper()
-		if err := w.Follow(context.Background(), r, self); err != nil {
+		if err := w.Partitions.Follow(context.Background(), r, self); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -192,16 +192,16 @@ func TestMembership(t *testing.T) {
 	check(1, 0, false, false)
 	follow(joint)
 	check(1, 2, false, true)
-	if _, err := w.List(t.Context(), blockapi.Listing{Partition: 1, Complete: true}); !fault.Is(err, fault.Unavailable) {
+	if _, err := w.Peer.List(t.Context(), blockapi.Listing{Partition: 1, Complete: true}); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("listing an incomplete partition: %v", err)
 	}
-	if ok, err := w.SetComplete(t.Context(), 1, 2); !ok || err != nil {
+	if ok, err := w.Partitions.SetComplete(t.Context(), 1, 2); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	w.restart(t)
 	follow(joint.End(false))
 	check(1, 2, true, true)
-	if _, err := w.List(t.Context(), blockapi.Listing{Partition: 1, Complete: true, Epoch: 4}); !fault.Is(err, fault.Unavailable) {
+	if _, err := w.Peer.List(t.Context(), blockapi.Listing{Partition: 1, Complete: true, Epoch: 4}); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("complete by a ring that is not followed yet: %v", err)
 	}
 	away := *joint.End(false)
@@ -209,7 +209,7 @@ func TestMembership(t *testing.T) {
 	follow(&away)
 	check(0, 1, true, true)
 	check(1, 8, false, true)
-	if ok, err := w.SetComplete(t.Context(), 1, 2); ok || err != nil {
+	if ok, err := w.Partitions.SetComplete(t.Context(), 1, 2); ok || err != nil {
 		t.Errorf("complete as in an earlier membership: %v, %v", ok, err)
 	}
 }
@@ -221,12 +221,12 @@ func TestSplitMembership(t *testing.T) {
 	ring := &layout.Ring{Epoch: 4, Bits: 2, Nodes: []object.NodeID{self, other}, Assign: [][]uint16{{0}, {0}, {1}, {0}}, Since: [][]uint64{{1}, {3}, {1}, {2}}}
 	follow := func(r *layout.Ring) {
 		t.Helper()
-		if err := w.Follow(t.Context(), r, self); err != nil {
+		if err := w.Partitions.Follow(t.Context(), r, self); err != nil {
 			t.Fatal(err)
 		}
 	}
 	follow(ring)
-	if ok, err := w.SetComplete(t.Context(), 3, 2); !ok || err != nil {
+	if ok, err := w.Partitions.SetComplete(t.Context(), 3, 2); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	split := ring.Split(4)
@@ -235,19 +235,19 @@ func TestSplitMembership(t *testing.T) {
 	for range 2 {
 		follow(joint)
 		for p := range layout.Partition(16) {
-			if m, member := w.Held(p); !member || m != want[p/4] {
+			if m, member := w.Partitions.Held(p); !member || m != want[p/4] {
 				t.Errorf("part %d: %+v, want %+v", p, m, want[p/4])
 			}
 		}
 		w.restart(t)
 	}
 	follow(joint)
-	if ok, err := w.SetComplete(t.Context(), 5, 3); !ok || err != nil {
+	if ok, err := w.Partitions.SetComplete(t.Context(), 5, 3); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	follow(joint.End(false))
 	for p, complete := range map[layout.Partition]bool{4: false, 5: true, 6: false} {
-		if m, _ := w.Held(p); m.Complete != complete {
+		if m, _ := w.Partitions.Held(p); m.Complete != complete {
 			t.Errorf("part %d of one that was not complete: %+v", p, m)
 		}
 	}
@@ -261,22 +261,22 @@ func TestConfirm(t *testing.T) {
 	o, stranger := blocktest.Owner(), blocktest.Owner()
 	h, other := w.put(t, o, blocktest.Random(10)), object.Hash{1}
 	ask := []blockapi.Entry{{Hash: h, Owners: []blockapi.Owner{o, stranger}}, {Hash: other, Owners: []blockapi.Owner{o}}}
-	if _, err := w.Confirm(t.Context(), 1, from, ask); !fault.Is(err, fault.Unavailable) {
+	if _, err := w.Peer.Confirm(t.Context(), 1, from, ask); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("without a ring: %v", err)
 	}
 	ring := &layout.Ring{Epoch: 5, Bits: 1, Nodes: []object.NodeID{self}, Assign: [][]uint16{{0}, {0}}}
-	if err := w.Follow(t.Context(), ring, self); err != nil {
+	if err := w.Partitions.Follow(t.Context(), ring, self); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.Confirm(t.Context(), 4, from, ask); !fault.Is(err, fault.Unavailable) {
+	if _, err := w.Peer.Confirm(t.Context(), 4, from, ask); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("by an older ring: %v", err)
 	}
-	lacking, err := w.Confirm(t.Context(), 5, from, ask)
+	lacking, err := w.Peer.Confirm(t.Context(), 5, from, ask)
 	if !slices.Equal(lacking, []int{1, 2}) || err != nil {
 		t.Errorf("lacking %v, %v", lacking, err)
 	}
-	due, _, err := w.Due(10)
-	if err != nil || len(due) != 2 || due[0].From != from || w.Wanted() != 2 {
+	due, _, err := w.Resync.Due(10)
+	if err != nil || len(due) != 2 || due[0].From != from || w.Resync.Wanted() != 2 {
 		t.Errorf("wanted: %+v, %v", due, err)
 	}
 }

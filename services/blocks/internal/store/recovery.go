@@ -13,6 +13,13 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
+// Rebuilder restores the lost entries of a corrupt index, from the segment files and the metadata.
+type Rebuilder struct {
+	*storage
+	auditor   *Auditor
+	inventory *Inventory
+}
+
 // PrepareDamagedIndex makes an index that has lost entries ready for Open. The function restores
 // the entry that ties the index to its segment files. If the node's stored clock was lost, the
 // clock is derived from the manifests' last update times. Every partition is marked as incomplete
@@ -63,54 +70,54 @@ type Lost struct {
 // Reindex completes an index repair after Search. Reindex restores references from the metadata if
 // some blocks have no other replica, handles missing segment files, and recomputes all counters.
 // Garbage collection and compaction must not run until Reindex has succeeded.
-func (s *Store) Reindex(ctx context.Context, lost Lost, rest Rest) error {
+func (rb *Rebuilder) Reindex(ctx context.Context, lost Lost, rest Rest) error {
 	alone := false
 	for leaf := 0; leaf <= math.MaxUint16 && !alone; leaf++ {
 		alone = !lost.Replicated(blockapi.Leaf(leaf))
 	}
 	if alone && lost.Census != nil {
-		if err := lost.Census.Owners(ctx, s.restoreReferences(ctx, lost.Sole, rest)); err != nil {
+		if err := lost.Census.Owners(ctx, rb.restoreReferences(ctx, lost.Sole, rest)); err != nil {
 			return fault.Wrap(fault.KindOf(err), err, "cannot list the owners of blocks from the metadata")
 		}
 	}
 	// Search could not scan the detached directories, so each needs a rebuild when it returns.
-	if err := s.committer.Update(ctx, func(tx *kv.Tx) error { index.SetDetached(tx, nil); return nil }); err != nil {
+	if err := rb.committer.Update(ctx, func(tx *kv.Tx) error { index.SetDetached(tx, nil); return nil }); err != nil {
 		return err
 	}
-	if err := s.handleMissingFiles(ctx, rest); err != nil {
+	if err := rb.handleMissingFiles(ctx, rest); err != nil {
 		return err
 	}
 	for leaf := blockapi.Leaf(0); ; leaf++ {
-		next, found, err := s.NextLeaf(leaf)
+		next, found, err := rb.auditor.NextLeaf(leaf)
 		if err != nil {
 			return err
 		}
 		if !found {
 			break
 		}
-		if _, err := s.Recount(ctx, next, lost.Replicated(next)); err != nil {
+		if _, err := rb.auditor.Recount(ctx, next, lost.Replicated(next)); err != nil {
 			return err
 		}
 		if leaf = next; leaf == math.MaxUint16 {
 			break
 		}
 	}
-	_, err := s.RecountLive(ctx, rest)
+	_, err := rb.auditor.RecountLive(ctx, rest)
 	return err
 }
 
 // restoreReferences returns a callback for Lost.Census that restores a manifest's references to the
 // blocks on this node. A block that only this node can have, and does not, is recorded as missing.
-func (s *Store) restoreReferences(ctx context.Context, sole func(blockapi.Leaf) bool, rest Rest) func(blockapi.Owner, []object.Hash) error {
+func (rb *Rebuilder) restoreReferences(ctx context.Context, sole func(blockapi.Leaf) bool, rest Rest) func(blockapi.Owner, []object.Hash) error {
 	return func(o blockapi.Owner, hashes []object.Hash) error {
 		began := time.Now()
 		for some := range slices.Chunk(hashes, index.MaxChange/2) {
-			err := s.committer.Update(ctx, func(tx *kv.Tx) error {
-				missing, err := index.Refer(tx, s.touch(o), some)
+			err := rb.committer.Update(ctx, func(tx *kv.Tx) error {
+				missing, err := index.Refer(tx, rb.touch(o), some)
 				for _, h := range missing {
 					if err == nil && sole != nil && sole(blockapi.LeafOf(h)) {
-						s.gaps.Store(true)
-						err = index.ReferMissing(tx, s.touch(o), h)
+						rb.inventory.gaps.Store(true)
+						err = index.ReferMissing(tx, rb.touch(o), h)
 					}
 				}
 				return err

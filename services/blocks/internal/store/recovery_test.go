@@ -34,7 +34,7 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 	}
 	w.pass(2 * grace)
 	w.collect(t)
-	if err := w.Compact(t.Context()); err != nil {
+	if err := w.Compactor.Compact(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for _, plain := range contents {
@@ -62,7 +62,7 @@ func TestReindexFindsTheWholeCopy(t *testing.T) {
 func (w *world) reindex(t *testing.T, lost Lost) {
 	t.Helper()
 	rest := func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
-	if err := errors.Join(w.Search(t.Context(), lost, rest), w.Reindex(t.Context(), lost, rest)); err != nil {
+	if err := errors.Join(w.Rebuilder.Search(t.Context(), lost, rest), w.Rebuilder.Reindex(t.Context(), lost, rest)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -119,7 +119,7 @@ func TestADamagedIndexCostsOneDamagedBlock(t *testing.T) {
 func TestIndexWithoutDigestsOpens(t *testing.T) {
 	w := newWorld(t)
 	h := w.put(t, blocktest.Owner(), blocktest.Random(1000))
-	before, err := w.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
+	before, err := w.Peer.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +138,7 @@ func TestIndexWithoutDigestsOpens(t *testing.T) {
 	}
 	w.forget(t, []byte("mdigests"))
 	w.restart(t)
-	after, err := w.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
+	after, err := w.Peer.Digests(t.Context(), 0, blockapi.PartitionSpan(0, 0), blockapi.Digest{})
 	if err != nil || !after.All.Same(before.All) || len(after.Leaves) != 1 || !w.has(t, h) {
 		t.Errorf("%+v in %d leaves, not %+v, %v", after.All, len(after.Leaves), before.All, err)
 	}

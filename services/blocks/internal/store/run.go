@@ -30,9 +30,6 @@ const (
 	drainEvery = time.Minute
 )
 
-// workers are the store's background work, as operators see it.
-type workers struct{ collect, sweep, compact, drain *work.Worker }
-
 // employ makes the workers part of a set.
 func (s *Store) employ(set *work.Set) error {
 	if set == nil {
@@ -48,13 +45,11 @@ func (s *Store) employ(set *work.Set) error {
 		}
 		return w
 	}
-	s.window = set.Window
-	s.workers = workers{
-		collect: add(work.WorkerOptions{Name: "collect", Queue: s.gc.queued.Load}),
-		sweep:   add(work.WorkerOptions{Name: "sweep", Tranquility: "1"}),
-		compact: add(work.WorkerOptions{Name: "compact", Tranquility: "1"}),
-		drain:   add(work.WorkerOptions{Name: "drain", Tranquility: "1", Queue: s.undrained}),
-	}
+	s.Sweeper.window = set.Window
+	s.Collector.worker = add(work.WorkerOptions{Name: "collect", Queue: s.Collector.queued.Load})
+	s.Sweeper.worker = add(work.WorkerOptions{Name: "sweep", Tranquility: "1"})
+	s.Compactor.worker = add(work.WorkerOptions{Name: "compact", Tranquility: "1"})
+	s.Balancer.worker = add(work.WorkerOptions{Name: "drain", Tranquility: "1", Queue: s.Inventory.undrained})
 	return err
 }
 
@@ -64,40 +59,18 @@ func (s *Store) Run(ctx context.Context) error {
 	return lifecycle.Run(ctx, func(g *lifecycle.Group) error {
 		g.Go("committer", s.committer.Run)
 		g.Go("clock", s.keepClock)
-		g.Go("uploads", s.closeIdleUploads)
-		g.Go("hints", s.gc.takeHints)
+		g.Go("uploads", s.Stager.closeIdleUploads)
+		g.Go("hints", s.Collector.takeHints)
 		every := func(w *work.Worker, period time.Duration, do func(context.Context) error) {
 			w.Go(g, func(ctx context.Context) error { return w.Every(ctx, period, do) })
 		}
-		every(s.workers.collect, min(s.opts.Grace/10, maxCollect), s.Collect)
-		every(s.workers.sweep, sweepCheck, s.sweepIfDue)
-		every(s.workers.compact, shortEvery, s.compactIfDue)
-		s.workers.drain.Go(g, s.keepDraining)
+		every(s.Collector.worker, min(s.opts.Grace/10, maxCollect), s.Collector.Collect)
+		every(s.Sweeper.worker, sweepCheck, s.Sweeper.sweepIfDue)
+		every(s.Compactor.worker, shortEvery, s.Compactor.compactIfDue)
+		s.Balancer.worker.Go(g, s.Balancer.keepDraining)
 		g.Go("directories", s.log.Run)
 		return nil
 	})
-}
-
-// keepDraining drains at once, and looks again later.
-func (s *Store) keepDraining(ctx context.Context) error {
-	s.workers.drain.Busy()
-	if err := s.Drain(ctx); ctx.Err() == nil {
-		s.workers.drain.Result(err)
-	}
-	s.workers.drain.Idle()
-	return s.workers.drain.Every(ctx, drainEvery, s.Drain)
-}
-
-// undrained is how many blocks live in directories that are drained.
-func (s *Store) undrained() (n int64) {
-	left, err := s.draining()
-	if err != nil {
-		return 0 // the drain itself reports it
-	}
-	for _, d := range left {
-		n += d.LiveBlocks
-	}
-	return n
 }
 
 // keepClock saves the age of the node now and then. Errors are logged: the next
@@ -118,13 +91,6 @@ func (s *Store) keepClock(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (s *Store) sweepIfDue(ctx context.Context) error {
-	if due, err := s.gc.sweepDue(); err != nil || !due {
-		return err
-	}
-	return s.Sweep(ctx)
 }
 
 // runningTime is how long the node has run since it was born. Unlike the time

@@ -20,7 +20,7 @@ import (
 
 // indexedEnds returns, for each segment, the offset up to which the segment's records are indexed.
 // If a segment file with live blocks is missing, the index is marked as damaged.
-func (s *Store) indexedEnds(idx Index, dirs []volume.Dir) (map[segment.ID]int64, error) {
+func (rb *Rebuilder) indexedEnds(idx Index, dirs []volume.Dir) (map[segment.ID]int64, error) {
 	var usage map[segment.ID]index.Usage
 	err := idx.View(func(r kv.Reader) (err error) {
 		usage, err = index.Segments(r)
@@ -29,7 +29,7 @@ func (s *Store) indexedEnds(idx Index, dirs []volume.Dir) (map[segment.ID]int64,
 	if err != nil {
 		return nil, err
 	}
-	s.gaps.Store(usage[index.Nowhere].LiveBlocks > 0)
+	rb.inventory.gaps.Store(usage[index.Nowhere].LiveBlocks > 0)
 	durable := make(map[segment.ID]int64, len(usage))
 	var gone []string
 	for id, u := range usage {
@@ -62,12 +62,12 @@ const searchSlice = 100 * time.Millisecond
 // Search scans the segments to restore block locations that are missing or wrong in the index. The
 // scan starts with the newest segments, because an index most often loses its latest changes. The
 // caller must call Reindex afterwards.
-func (s *Store) Search(ctx context.Context, lost Lost, rest Rest) error {
-	all := s.log.Segments()
+func (rb *Rebuilder) Search(ctx context.Context, lost Lost, rest Rest) error {
+	all := rb.log.Segments()
 	slices.SortFunc(all, func(a, b segment.Info) int { return cmp.Compare(volume.NumberOf(b.ID), volume.NumberOf(a.ID)) })
 	for _, seg := range all {
-		f := segmentScanner{store: s, ctx: ctx, lost: lost, rest: rest, began: time.Now()}
-		err := s.log.ScanFrom(seg.ID, 0, f.visit)
+		f := segmentScanner{rebuilder: rb, ctx: ctx, lost: lost, rest: rest, began: time.Now()}
+		err := rb.log.ScanFrom(seg.ID, 0, f.visit)
 		if flushed := f.flush(); flushed != nil {
 			return flushed
 		}
@@ -75,7 +75,7 @@ func (s *Store) Search(ctx context.Context, lost Lost, rest Rest) error {
 			return ctx.Err()
 		}
 		if err != nil && !errors.Is(err, segment.ErrGone) {
-			s.opts.Log.WarnContext(ctx, "cannot scan a segment to its end while repairing the block index", "error", err)
+			rb.opts.Log.WarnContext(ctx, "cannot scan a segment to its end while repairing the block index", "error", err)
 		}
 	}
 	return nil
@@ -83,12 +83,12 @@ func (s *Store) Search(ctx context.Context, lost Lost, rest Rest) error {
 
 // segmentScanner compares the records of one segment with the index, and corrects the index.
 type segmentScanner struct {
-	store *Store
-	ctx   context.Context
-	lost  Lost
-	rest  Rest
-	found []relocation
-	began time.Time
+	rebuilder *Rebuilder
+	ctx       context.Context
+	lost      Lost
+	rest      Rest
+	found     []relocation
+	began     time.Time
 }
 
 // relocation is a correction to the index. The field Entry holds the block's real location. The
@@ -99,31 +99,31 @@ type relocation struct {
 }
 
 func (f *segmentScanner) visit(e segment.Entry) error {
-	s := f.store
-	known, found, err := s.find(e.Hash)
+	rb := f.rebuilder
+	known, found, err := rb.find(e.Hash)
 	if err != nil {
 		return err
 	}
 	switch {
 	case found && known.Location == e.Location:
-		if f.lost.RolledBack && !s.log.Whole(e.Location) {
+		if f.lost.RolledBack && !rb.log.Whole(e.Location) {
 			e.Segment = index.Nowhere
 			f.found = append(f.found, relocation{e, known.Location})
 		}
-	case s.log.Sync(e.Location) != nil: // the record of a running upload may be indexed only once it is durable
+	case rb.log.Sync(e.Location) != nil: // the record of a running upload may be indexed only once it is durable
 	case found:
 		// The block has moved if the scanned record is readable and the record at the indexed location
 		// is not.
-		if !s.readable(known.Location) && s.readable(e.Location) {
+		if !rb.readable(known.Location) && rb.readable(e.Location) {
 			f.found = append(f.found, relocation{e, known.Location})
 		}
 	case !index.MayBeLost(e.Hash, f.lost.Key): // the entry was not lost, so the record is dead
-	case s.log.Whole(e.Location):
+	case rb.log.Whole(e.Location):
 		f.found = append(f.found, relocation{Entry: e})
 	default:
 		// Hole punching has erased the record's data, usually because the block was dead. If the block
 		// is still referenced, mark the block as lost, so that another copy replaces it.
-		referred, err := s.referred(e.Hash)
+		referred, err := rb.referred(e.Hash)
 		if err != nil {
 			return err
 		}
@@ -138,26 +138,9 @@ func (f *segmentScanner) visit(e segment.Entry) error {
 	return f.ctx.Err()
 }
 
-// LostBlocks returns the number of referenced blocks that were in segment files that are now
-// missing.
-func (s *Store) LostBlocks() (n int64) {
-	if !s.gaps.Load() {
-		return 0
-	}
-	err := s.index.View(func(r kv.Reader) error {
-		usage, err := index.SegmentUsage(r, index.Nowhere)
-		n = usage.LiveBlocks
-		return err
-	})
-	if err != nil {
-		return 0 // requests report the index error
-	}
-	return n
-}
-
 // referred reports whether any manifest references a block.
-func (s *Store) referred(h object.Hash) (is bool, err error) {
-	err = s.index.View(func(r kv.Reader) error {
+func (rb *Rebuilder) referred(h object.Hash) (is bool, err error) {
+	err = rb.index.View(func(r kv.Reader) error {
 		owners, err := index.OwnersOf(r, h, 1)
 		is = len(owners) > 0
 		return err
@@ -169,7 +152,7 @@ func (s *Store) referred(h object.Hash) (is bool, err error) {
 func (f *segmentScanner) flush() error {
 	found := f.found
 	f.found = nil
-	err := f.store.applyRelocations(f.ctx, found)
+	err := f.rebuilder.applyRelocations(f.ctx, found)
 	if err == nil {
 		err = f.rest(f.ctx, time.Since(f.began))
 		f.began = time.Now()
@@ -178,19 +161,19 @@ func (f *segmentScanner) flush() error {
 }
 
 // applyRelocations writes corrections to the index.
-func (s *Store) applyRelocations(ctx context.Context, all []relocation) error {
+func (rb *Rebuilder) applyRelocations(ctx context.Context, all []relocation) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return s.committer.Update(ctx, func(tx *kv.Tx) (err error) {
+	return rb.committer.Update(ctx, func(tx *kv.Tx) (err error) {
 		for _, p := range all {
 			if p.Segment == index.Nowhere {
-				s.gaps.Store(true)
+				rb.inventory.gaps.Store(true)
 			}
 			if p.was == (segment.Location{}) {
 				err = index.RestoreLocation(tx, p.Entry)
 			} else if _, err = index.Move(tx, p.was, p.Entry); err == nil {
-				err = index.Expedite(tx, p.Hash, s.now())
+				err = index.Expedite(tx, p.Hash, rb.now())
 			}
 			if err != nil {
 				return err
@@ -202,9 +185,9 @@ func (s *Store) applyRelocations(ctx context.Context, all []relocation) error {
 
 // handleMissingFiles marks the blocks of missing segment files as missing. They keep their
 // references, because other replicas may have lost them too.
-func (s *Store) handleMissingFiles(ctx context.Context, rest Rest) error {
+func (rb *Rebuilder) handleMissingFiles(ctx context.Context, rest Rest) error {
 	began := time.Now()
-	for batch, err := range index.Select(s.index, func(b index.Block) bool { return !s.log.Has(b.Segment) }) {
+	for batch, err := range index.Select(rb.index, func(b index.Block) bool { return !rb.log.Has(b.Segment) }) {
 		if err != nil {
 			return err
 		}
@@ -213,10 +196,10 @@ func (s *Store) handleMissingFiles(ctx context.Context, rest Rest) error {
 			moves[i] = relocation{b.Record(), b.Location}
 			moves[i].Segment = index.Nowhere
 		}
-		if err := s.applyRelocations(ctx, moves); err != nil {
+		if err := rb.applyRelocations(ctx, moves); err != nil {
 			return err
 		}
-		s.opts.Log.LogAttrs(ctx, slog.LevelError, "blocks are missing because their segment files are gone", slog.Int("blocks", len(batch)))
+		rb.opts.Log.LogAttrs(ctx, slog.LevelError, "blocks are missing because their segment files are gone", slog.Int("blocks", len(batch)))
 		if err := rest(ctx, time.Since(began)); err != nil {
 			return err
 		}

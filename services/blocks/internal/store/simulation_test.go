@@ -141,8 +141,8 @@ func (s *simulation) open() error {
 		Key: func([]byte) bool { return true }, RolledBack: true, Census: s,
 		Replicated: func(blockapi.Leaf) bool { return false }, Sole: func(blockapi.Leaf) bool { return true },
 	}
-	if err = st.Search(ctx, lost, rest); err == nil {
-		err = st.Reindex(ctx, lost, rest)
+	if err = st.Rebuilder.Search(ctx, lost, rest); err == nil {
+		err = st.Rebuilder.Reindex(ctx, lost, rest)
 	}
 	s.idx.distrusted = err != nil
 	return err
@@ -232,7 +232,7 @@ func (s *simulation) check() {
 		s.t.Fatalf("a file header or an indexed record was not durable: %s", &s.logs)
 	}
 	sums(s.t, s.world)
-	if wrong, err := s.RecountLive(s.t.Context(), nil); wrong > 0 || err != nil {
+	if wrong, err := s.Auditor.RecountLive(s.t.Context(), nil); wrong > 0 || err != nil {
 		s.t.Fatalf("the usage of %d segments is wrong: %v", wrong, err)
 	}
 }
@@ -245,7 +245,7 @@ func (s *simulation) mustRead(want blockapi.Block) {
 }
 
 func (s *simulation) isListed(h object.Hash, owner blockapi.Owner) bool {
-	known, err := s.Describe(h, 1000)
+	known, err := s.Inventory.Describe(h, 1000)
 	require.NoError(s.t, err)
 	return slices.Contains(s.missing(s.t), h) && slices.Contains(known.Owners, owner)
 }
@@ -292,7 +292,7 @@ func (s *simulation) stage() (err error) {
 	}
 	for i, b := range s.newBlocks(len(s.staged), 9000) {
 		s.staged[i].blocks = append(s.staged[i].blocks, b)
-		err = errors.Join(err, s.Stage(s.t.Context(), epoch, s.staged[i].owner, b))
+		err = errors.Join(err, s.Stager.Stage(s.t.Context(), epoch, s.staged[i].owner, b))
 	}
 	return err
 }
@@ -302,7 +302,7 @@ func (s *simulation) commit() error {
 	i := s.rnd.IntN(len(s.staged))
 	o := s.staged[i]
 	s.staged = slices.Delete(s.staged, i, i+1)
-	missing, failed := s.Commit(s.t.Context(), epoch, o.owner, o.hashes())
+	missing, failed := s.Stager.Commit(s.t.Context(), epoch, o.owner, o.hashes())
 	if failed == nil && len(missing) == 0 {
 		s.acknowledge(o)
 	}
@@ -314,7 +314,7 @@ func (s *simulation) commit() error {
 
 func (s *simulation) refill() error {
 	o := simObject{blocktest.Owner(), s.newBlocks(4, 5000)}
-	err := s.TakeMany(s.t.Context(), func(take TakeFunc) error {
+	err := s.Writer.TakeMany(s.t.Context(), func(take TakeFunc) error {
 		for _, b := range o.blocks {
 			take(s.t.Context(), o.owner, b) // TakeMany must report the error too
 		}
@@ -361,14 +361,14 @@ func (s *simulation) delete() error {
 	o := s.objects[i].owner
 	s.objects = slices.Delete(s.objects, i, i+1)
 	s.kill(o)
-	err := s.gc.suspectReleased(s.t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version})
+	err := s.Collector.suspectReleased(s.t.Context(), blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version})
 	s.pass(2 * grace)
-	return errors.Join(err, s.Collect(s.t.Context()))
+	return errors.Join(err, s.Collector.Collect(s.t.Context()))
 }
 
 func (s *simulation) compact() error {
-	err := errors.Join(s.Compact(s.t.Context()), s.Drain(s.t.Context()))
-	_, rebalancing := s.Rebalance(s.t.Context(), Rebalanced{})
+	err := errors.Join(s.Compactor.Compact(s.t.Context()), s.Balancer.Drain(s.t.Context()))
+	_, rebalancing := s.Balancer.Rebalance(s.t.Context(), Rebalanced{})
 	return errors.Join(err, rebalancing)
 }
 

@@ -12,35 +12,45 @@ import (
 	"hangar.example/hangar.git/services/blocks/internal/volume"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
+
+// Balancer drains and rebalances the node's data directories. It chooses the segments and their
+// destinations, and the Compactor moves the records.
+type Balancer struct {
+	*storage
+	compactor *Compactor
+	inventory *Inventory
+	worker    *work.Worker
+}
 
 // Drain empties the directories that nothing is written to any more: what lives
 // in them is moved to the others as compaction moves it, however much of a segment
 // lives. A record that cannot be read stays, until another node's copy has taken
 // its place.
-func (s *Store) Drain(ctx context.Context) error {
-	before, err := s.draining()
+func (bl *Balancer) Drain(ctx context.Context) error {
+	before, err := bl.inventory.draining()
 	if err != nil || len(before) == 0 {
 		return err
 	}
 	var errs []error
-	err = s.segments(func(seg segment.Info, live index.Usage) {
-		if ctx.Err() != nil || !s.log.Draining(seg.ID) {
+	err = bl.inventory.segments(func(seg segment.Info, live index.Usage) {
+		if ctx.Err() != nil || !bl.log.Draining(seg.ID) {
 			return
 		}
-		_, err := s.rewrite(ctx, seg.ID, live, job{place: s.log.AppendMoved, worker: s.workers.drain})
+		_, err := bl.compactor.rewrite(ctx, seg.ID, live, job{place: bl.log.AppendMoved, worker: bl.worker})
 		errs = append(errs, err)
-		if left, err := s.draining(); err == nil {
-			s.workers.drain.Progress("%s", progress(left))
+		if left, err := bl.inventory.draining(); err == nil {
+			bl.worker.Progress("%s", progress(left))
 		}
 	})
-	after, also := s.draining()
+	after, also := bl.inventory.draining()
 	if err := errors.Join(append(errs, err, also)...); err != nil {
 		return err
 	}
 	for _, d := range before {
 		if d.Slot != 0 && !slices.ContainsFunc(after, func(a Directory) bool { return a.Slot == d.Slot }) {
-			s.opts.Log.Warn("a data directory is empty: it may be removed from the configuration", slog.String("path", d.Path))
+			bl.opts.Log.Warn("a data directory is empty: it may be removed from the configuration", slog.String("path", d.Path))
 		}
 	}
 	return nil
@@ -72,8 +82,8 @@ type Rebalanced struct {
 // Rebalance goes on with moving what directories have beyond their share to those
 // that have less, segment by segment, about 16 MiB of it. It is done when all are
 // as close to their shares as whole segments let them be.
-func (s *Store) Rebalance(ctx context.Context, r Rebalanced) (Rebalanced, error) {
-	sums, err := s.live()
+func (bl *Balancer) Rebalance(ctx context.Context, r Rebalanced) (Rebalanced, error) {
+	sums, err := bl.inventory.live()
 	if err != nil {
 		return r, err
 	}
@@ -83,15 +93,15 @@ func (s *Store) Rebalance(ctx context.Context, r Rebalanced) (Rebalanced, error)
 	}
 	usage := make(map[segment.ID]index.Usage)
 	var pieces []volume.Piece
-	err = s.segments(func(seg segment.Info, u index.Usage) {
-		if p := (volume.Piece{ID: seg.ID, LiveBytes: u.LiveBytes}); !s.log.Draining(seg.ID) && !s.isStuck(p) {
+	err = bl.inventory.segments(func(seg segment.Info, u index.Usage) {
+		if p := (volume.Piece{ID: seg.ID, LiveBytes: u.LiveBytes}); !bl.log.Draining(seg.ID) && !bl.compactor.isStuck(p) {
 			usage[seg.ID], pieces = u, append(pieces, p)
 		}
 	})
 	if err != nil {
 		return r, err
 	}
-	fills := s.log.Fills(live)
+	fills := bl.log.Fills(live)
 	over := volume.Surplus(fills)
 	r.LeftBytes = 0
 	for _, n := range over {
@@ -107,9 +117,9 @@ func (s *Store) Rebalance(ctx context.Context, r Rebalanced) (Rebalanced, error)
 		r.Done = true
 		return r, nil
 	}
-	before := s.counters.BytesMoved.Load()
-	r.At, err = s.rewrite(ctx, id, usage[id], job{place: s.placeByLack(over), from: r.At, budget: rebalanceBytes})
-	moved := s.counters.BytesMoved.Load() - before
+	before := bl.counters.BytesMoved.Load()
+	r.At, err = bl.compactor.rewrite(ctx, id, usage[id], job{place: bl.placeByLack(over), from: r.At, budget: rebalanceBytes})
+	moved := bl.counters.BytesMoved.Load() - before
 	r.MovedBytes += moved
 	r.LeftBytes = max(r.LeftBytes-moved, 0)
 	return r, err
@@ -117,7 +127,7 @@ func (s *Store) Rebalance(ctx context.Context, r Rebalanced) (Rebalanced, error)
 
 // placeByLack puts records into the directories that have less than their share,
 // and, what fits none of them exactly, into those that have not more.
-func (s *Store) placeByLack(over map[volume.Slot]int64) placeFunc {
+func (bl *Balancer) placeByLack(over map[volume.Slot]int64) placeFunc {
 	lack, others := make(map[volume.Slot]int64), make(map[volume.Slot]int64)
 	for slot, n := range over {
 		lack[slot] = max(-n, 0)
@@ -126,19 +136,21 @@ func (s *Store) placeByLack(over map[volume.Slot]int64) placeFunc {
 		}
 	}
 	return func(b blockapi.Block, _ segment.ID, p volume.Placement) (segment.Location, error) {
-		at, err := s.log.AppendWithin(b, p, lack)
+		at, err := bl.log.AppendWithin(b, p, lack)
 		if err != nil {
-			return s.log.AppendWithin(b, p, others)
+			return bl.log.AppendWithin(b, p, others)
 		}
 		lack[volume.SlotOf(at.Segment)] -= at.RecordBytes()
 		return at, nil
 	}
 }
 
-// isStuck reports whether a segment could not be emptied as it is.
-func (s *Store) isStuck(p volume.Piece) bool {
-	s.compacting.Lock()
-	defer s.compacting.Unlock()
-	was, stuck := s.stuck[p.ID]
-	return stuck && was == p.LiveBytes
+// keepDraining drains at once, and looks again later.
+func (bl *Balancer) keepDraining(ctx context.Context) error {
+	bl.worker.Busy()
+	if err := bl.Drain(ctx); ctx.Err() == nil {
+		bl.worker.Result(err)
+	}
+	bl.worker.Idle()
+	return bl.worker.Every(ctx, drainEvery, bl.Drain)
 }

@@ -32,11 +32,11 @@ func (s *simulation) uploadInterleaved(objects, blocks int) {
 	}
 	for i := range blocks {
 		for _, o := range all {
-			require.NoError(s.t, s.Stage(s.t.Context(), epoch, o.owner, o.blocks[i]))
+			require.NoError(s.t, s.Stager.Stage(s.t.Context(), epoch, o.owner, o.blocks[i]))
 		}
 	}
 	for _, o := range all {
-		if missing, err := s.Commit(s.t.Context(), epoch, o.owner, o.hashes()); err != nil || len(missing) > 0 {
+		if missing, err := s.Stager.Commit(s.t.Context(), epoch, o.owner, o.hashes()); err != nil || len(missing) > 0 {
 			s.t.Fatalf("%d blocks are missing: %v", len(missing), err)
 		}
 		s.acknowledge(o)
@@ -55,7 +55,7 @@ func TestUploadTakesOneSyncAndOneCommit(t *testing.T) {
 
 func TestRefillTakesOneSyncPerDiskAndBatch(t *testing.T) {
 	s := withLargeSegments(t)
-	require.NoError(s.t, s.TakeMany(t.Context(), func(take TakeFunc) error {
+	require.NoError(s.t, s.Writer.TakeMany(t.Context(), func(take TakeFunc) error {
 		for _, b := range s.newBlocks(500, 100) {
 			o := simObject{blocktest.Owner(), []blockapi.Block{b}}
 			require.NoError(s.t, take(t.Context(), o.owner, b))
@@ -91,14 +91,14 @@ func TestConcurrentUploadsStayContiguous(t *testing.T) {
 	for range 12 {
 		require.NoError(s.t, s.delete())
 	}
-	require.NoError(s.t, s.Compact(t.Context()))
+	require.NoError(s.t, s.Compactor.Compact(t.Context()))
 	if s.counters.BytesMoved.Load() == 0 {
 		t.Fatal("nothing was compacted")
 	}
 	check("after compaction")
 	s.use[1] = "=ro"
 	s.reboot(true)
-	require.NoError(s.t, s.Drain(t.Context()))
+	require.NoError(s.t, s.Balancer.Drain(t.Context()))
 	check("after draining")
 }
 
@@ -124,8 +124,8 @@ func TestAbortedUploadIsCollected(t *testing.T) {
 	require.NoError(s.t, s.stage())
 	s.objects = s.staged
 	require.NoError(s.t, s.delete())
-	if u, err := s.Usage(); err != nil || u.Blocks != 3 || len(s.uploads.byOwner) > 0 {
-		t.Errorf("%d blocks and %d uploads are left: %v", u.Blocks, len(s.uploads.byOwner), err)
+	if u, err := s.Usage(); err != nil || u.Blocks != 3 || len(s.Stager.byOwner) > 0 {
+		t.Errorf("%d blocks and %d uploads are left: %v", u.Blocks, len(s.Stager.byOwner), err)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestRebuildDoesNotIndexUnsyncedRecords(t *testing.T) {
 	for range 6 {
 		require.NoError(s.t, s.stage())
 	}
-	require.NoError(s.t, s.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
+	require.NoError(s.t, s.Rebuilder.Search(t.Context(), Lost{Key: func([]byte) bool { return true }}, func(context.Context, time.Duration) error { return nil }))
 	require.NoError(s.t, s.upload(s.staged[0].blocks))
 	s.reboot(true)
 	s.check()

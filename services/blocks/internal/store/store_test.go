@@ -169,7 +169,7 @@ func (w *world) has(t testing.TB, h object.Hash) bool {
 
 func (w *world) collect(t testing.TB) {
 	t.Helper()
-	if err := w.Collect(t.(*testing.T).Context()); err != nil {
+	if err := w.Collector.Collect(t.(*testing.T).Context()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -178,7 +178,7 @@ func (w *world) collect(t testing.TB) {
 func (w *world) hint(t testing.TB, o blockapi.Owner) {
 	t.Helper()
 	r := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version}
-	if err := w.gc.suspectReleased(context.Background(), r); err != nil {
+	if err := w.Collector.suspectReleased(context.Background(), r); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -290,7 +290,7 @@ func TestHintAboutLivingOwner(t *testing.T) {
 	w.hint(t, o)
 	w.pass(2 * grace)
 	w.collect(t)
-	if !w.has(t, h) || w.gc.queued.Load() != 0 {
+	if !w.has(t, h) || w.Collector.queued.Load() != 0 {
 		t.Fatal("a living owner was dropped or is still suspected")
 	}
 }
@@ -304,7 +304,7 @@ func TestHintNarrowedToManifest(t *testing.T) {
 	w.kill(a)
 	w.kill(b)
 	r := blockapi.Released{Bucket: a.Bucket, Key: a.Key, Version: a.Version, Manifest: a.Manifest}
-	if err := w.gc.suspectReleased(t.Context(), r); err != nil {
+	if err := w.Collector.suspectReleased(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
 	w.pass(2 * grace)
@@ -332,7 +332,7 @@ func TestNoAnswerKeepsAndRetries(t *testing.T) {
 	w.restart(t) // the queue is persistent
 	w.pass(24 * time.Hour)
 	w.collect(t)
-	if w.has(t, h) || w.gc.queued.Load() != 0 {
+	if w.has(t, h) || w.Collector.queued.Load() != 0 {
 		t.Fatal("not dropped once the verifier answered")
 	}
 }
@@ -447,25 +447,25 @@ func TestUnexplainedDeadStay(t *testing.T) {
 	if n := left(deleted); n > 0 {
 		t.Errorf("%d of %d deleted blocks are still there", n, len(deleted))
 	}
-	if err := w.Sweep(t.Context()); err != nil {
+	if err := w.Sweeper.Sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {
 		w.pass(10 * grace)
 		w.collect(t)
 	}
-	if n := left(forgotten); n != len(forgotten) || w.Withheld() != int64(n) || w.UnexplainedWarning() == "" {
-		t.Fatalf("%d of %d blocks are left that the metadata has forgotten, %d are said to be", n, len(forgotten), w.Withheld())
+	if n := left(forgotten); n != len(forgotten) || w.Guard.Withheld() != int64(n) || w.Guard.UnexplainedWarning() == "" {
+		t.Fatalf("%d of %d blocks are left that the metadata has forgotten, %d are said to be", n, len(forgotten), w.Guard.Withheld())
 	}
-	if err := w.SetCollectUnexplained("yes"); err != nil {
+	if err := w.Guard.SetCollectUnexplained("yes"); err != nil {
 		t.Fatal(err)
 	}
-	if order := w.CollectUnexplained(); w.SetCollectUnexplained(order) != nil || w.CollectUnexplained() != order {
+	if order := w.Guard.CollectUnexplained(); w.Guard.SetCollectUnexplained(order) != nil || w.Guard.CollectUnexplained() != order {
 		t.Errorf("the order %q is not taken back", order)
 	}
 	w.pass(1000 * grace)
 	w.collect(t)
-	if n := left(forgotten); n != 0 || w.Withheld() != 0 {
+	if n := left(forgotten); n != 0 || w.Guard.Withheld() != 0 {
 		t.Errorf("%d blocks are left that an operator let go", n)
 	}
 }
@@ -487,7 +487,7 @@ func TestSweepFindsLostHints(t *testing.T) {
 	w.pass(2 * grace)
 	w.kill(fresh)
 	young := w.put(t, fresh, blocktest.Random(10))
-	if err := w.Sweep(t.Context()); err != nil {
+	if err := w.Sweeper.Sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	w.collect(t)
@@ -506,11 +506,11 @@ func TestSweepFindsLostHints(t *testing.T) {
 			t.Fatal("a block was lost")
 		}
 	}
-	if due, err := w.gc.sweepDue(); err != nil || due {
+	if due, err := w.Sweeper.sweepDue(); err != nil || due {
 		t.Fatalf("a sweep is due right after one: %v", err)
 	}
 	w.pass(25 * time.Hour)
-	if due, err := w.gc.sweepDue(); err != nil || !due {
+	if due, err := w.Sweeper.sweepDue(); err != nil || !due {
 		t.Fatalf("no sweep is due after a day: %v", err)
 	}
 }
@@ -522,7 +522,7 @@ func TestQueueIsBounded(t *testing.T) {
 		w.put(t, o, blocktest.Random(10))
 		w.hint(t, o)
 	}
-	if n := w.gc.queued.Load(); n != 3 {
+	if n := w.Collector.queued.Load(); n != 3 {
 		t.Fatalf("%d queued, want 3", n)
 	}
 	if n := w.Counters().HintsLost.Load(); n != 2 {

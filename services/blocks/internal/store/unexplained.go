@@ -29,10 +29,11 @@ const (
 	countOwnersEvery = 10 * time.Minute
 )
 
-// unexplained tracks the manifests in the garbage collector's queue that vanished from the metadata
-// without a deletion hint. It is safe for concurrent use.
-type unexplained struct {
-	store         *Store
+// DeletionGuard holds back garbage collection if too many queued manifests vanished from the
+// metadata without a deletion hint. It is safe for concurrent use.
+type DeletionGuard struct {
+	*storage
+
 	queued        atomic.Int64
 	overrideUntil atomic.Int64 // Unix seconds; until this time, all unexplained manifests may be collected
 
@@ -43,33 +44,33 @@ type unexplained struct {
 
 // withheld reports whether garbage collection is held back, because too many manifests vanished
 // without a deletion hint and no operator has allowed their collection.
-func (u *unexplained) withheld() (bool, error) {
-	n := u.queued.Load() - u.store.counters.HintsLost.Load() // each deletion hint that this node dropped explains one missing manifest
-	if n <= plausibleOwners || time.Now().Unix() < u.overrideUntil.Load() {
+func (g *DeletionGuard) withheld() (bool, error) {
+	n := g.queued.Load() - g.counters.HintsLost.Load() // each deletion hint that this node dropped explains one missing manifest
+	if n <= plausibleOwners || time.Now().Unix() < g.overrideUntil.Load() {
 		return false, nil
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if time.Since(u.counted) > countOwnersEvery {
-		err := u.store.index.View(func(r kv.Reader) (err error) {
-			u.owners, err = index.CountOwners(r)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Since(g.counted) > countOwnersEvery {
+		err := g.index.View(func(r kv.Reader) (err error) {
+			g.owners, err = index.CountOwners(r)
 			return err
 		})
 		if err != nil {
 			return true, err
 		}
-		u.counted = time.Now()
+		g.counted = time.Now()
 	}
-	return float64(n) > plausibleShare*float64(u.owners), nil
+	return float64(n) > plausibleShare*float64(g.owners), nil
 }
 
 // Withheld returns the number of manifests that are missing from the metadata, but are not
 // garbage-collected because implausibly many are missing. The result is normally 0.
-func (s *Store) Withheld() int64 {
-	if held, err := s.gc.unexplained.withheld(); err != nil || !held {
+func (g *DeletionGuard) Withheld() int64 {
+	if held, err := g.withheld(); err != nil || !held {
 		return 0
 	}
-	return s.gc.unexplained.queued.Load()
+	return g.queued.Load()
 }
 
 // The values of the worker variable collect-unexplained.
@@ -80,8 +81,8 @@ const (
 
 // CollectUnexplained returns the value of the worker variable collect-unexplained: "no", or "yes
 // until" and a time.
-func (s *Store) CollectUnexplained() string {
-	until := time.Unix(s.gc.unexplained.overrideUntil.Load(), 0)
+func (g *DeletionGuard) CollectUnexplained() string {
+	until := time.Unix(g.overrideUntil.Load(), 0)
 	if time.Now().After(until) {
 		return collectNo
 	}
@@ -91,19 +92,19 @@ func (s *Store) CollectUnexplained() string {
 // SetCollectUnexplained allows, for up to a day, the garbage collection of all manifests that
 // vanished without a deletion hint, or revokes that permission. The argument is "yes", "no", or a
 // value that CollectUnexplained returned.
-func (s *Store) SetCollectUnexplained(order string) error {
+func (g *DeletionGuard) SetCollectUnexplained(order string) error {
 	until, timed := strings.CutPrefix(order, collectYes+" until ")
 	switch {
 	case order == collectNo:
-		s.gc.unexplained.overrideUntil.Store(0)
+		g.overrideUntil.Store(0)
 	case order == collectYes:
-		s.gc.unexplained.overrideUntil.Store(time.Now().Add(overrideLifetime).Unix())
+		g.overrideUntil.Store(time.Now().Add(overrideLifetime).Unix())
 	case timed:
 		t, err := time.Parse(time.RFC3339, until)
 		if err != nil {
 			return fault.Wrap(fault.Invalid, err, "%q", order)
 		}
-		s.gc.unexplained.overrideUntil.Store(min(t.Unix(), time.Now().Add(overrideLifetime).Unix()))
+		g.overrideUntil.Store(min(t.Unix(), time.Now().Add(overrideLifetime).Unix()))
 	default:
 		return fault.New(fault.Invalid, "%q is neither %s nor %s", order, collectYes, collectNo)
 	}
@@ -112,8 +113,8 @@ func (s *Store) SetCollectUnexplained(order string) error {
 
 // UnexplainedWarning returns a health warning with advice while garbage collection is held back
 // because implausibly many manifests are missing. At other times the result is "".
-func (s *Store) UnexplainedWarning() string {
-	n := s.Withheld()
+func (g *DeletionGuard) UnexplainedWarning() string {
+	n := g.Withheld()
 	if n == 0 {
 		return ""
 	}

@@ -16,6 +16,10 @@ import (
 // A page of a listing in disk order ends after so much content or time.
 const diskPageBytes, diskPageTime = 32 << 20, 2 * time.Second
 
+// Scanner visits blocks in disk order, so that scrubs and refills read sequentially. The caller
+// keeps the position in a Cursor.
+type Scanner struct{ *storage }
+
 // Cursor is a position in disk order. The zero value is the beginning.
 type Cursor struct {
 	Segment segment.ID
@@ -37,7 +41,7 @@ func (c Cursor) Encode(b []byte) []byte {
 }
 
 // nextSegment moves c to the beginning of the next file, and returns false if there is none.
-func (s *Store) nextSegment(c *Cursor) bool {
+func (s *Scanner) nextSegment(c *Cursor) bool {
 	var next Cursor
 	for _, seg := range s.log.Segments() {
 		if seg.ID > c.Segment && next.Segment == 0 {
@@ -51,7 +55,7 @@ func (s *Store) nextSegment(c *Cursor) bool {
 
 // scanLive visits the live records of a segment from c on, and advances c. It returns errEnough once
 // enough returns true, and nil at the end of the file or at a header that cannot be read.
-func (s *Store) scanLive(c *Cursor, enough func() bool, visit func(segment.Entry) error) (err error) {
+func (s *Scanner) scanLive(c *Cursor, enough func() bool, visit func(segment.Entry) error) (err error) {
 	_ = s.log.ScanFrom(c.Segment, c.Offset, func(e segment.Entry) error { // c tells how far it came
 		var known index.Block
 		if known, _, err = s.find(e.Hash); err == nil && known.Segment == e.Segment && known.Offset == e.Offset {
@@ -68,7 +72,7 @@ func (s *Store) scanLive(c *Cursor, enough func() bool, visit func(segment.Entry
 // Walk visits blocks in disk order for about the given time, and advances c. Blocks that are written
 // or moved meanwhile may be skipped or repeated. The index supplies the blocks that a scan cannot
 // find: at the beginning if they have no file, and after their file if it is corrupt or truncated.
-func (s *Store) Walk(c *Cursor, limit time.Duration, visit func(segment.Entry) error) (more bool, err error) {
+func (s *Scanner) Walk(c *Cursor, limit time.Duration, visit func(segment.Entry) error) (more bool, err error) {
 	var usage index.Usage
 	err = s.index.View(func(r kv.Reader) (err error) {
 		usage, err = index.SegmentUsage(r, c.Segment)
@@ -88,21 +92,8 @@ func (s *Store) Walk(c *Cursor, limit time.Duration, visit func(segment.Entry) e
 	return err == nil && s.nextSegment(c), err
 }
 
-// visitMatching scans the whole index, and visits the matching blocks in hash order.
-func (s *Store) visitMatching(match func(index.Block) bool, visit func(segment.Entry) error) error {
-	for batch, err := range index.Select(s.index, match) {
-		for i := 0; err == nil && i < len(batch); i++ {
-			err = visit(batch[i].Record())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // listInDiskOrder reads the blocks that it lists, so that they are cached when the caller fetches them.
-func (s *Store) listInDiskOrder(l blockapi.Listing) (p blockapi.Page, err error) {
+func (s *Scanner) listInDiskOrder(l blockapi.Listing) (p blockapi.Page, err error) {
 	bits, ok := l.DiskOrder.Bits()
 	if !ok {
 		return p, fault.New(fault.Invalid, "no ring has %d partitions", 8*len(l.DiskOrder))

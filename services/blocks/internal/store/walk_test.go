@@ -32,13 +32,13 @@ func TestWalkVisitsEachBlockOnce(t *testing.T) {
 			visited := make(map[object.Hash]bool)
 			for c, more := (Cursor{}), true; more; c = DecodeCursor(c.Encode(nil)) {
 				var err error
-				more, err = s.Walk(&c, 0, func(e segment.Entry) error {
+				more, err = s.Scanner.Walk(&c, 0, func(e segment.Entry) error {
 					order, visited[e.Hash] = append(order, e.Location), true
 					return nil
 				})
 				require.NoError(s.t, err)
 			}
-			all, err := s.Blocks(object.Hash{}, 1000)
+			all, err := s.Inventory.Blocks(object.Hash{}, 1000)
 			if err != nil || len(all) < 250 || len(order) != len(all) || len(visited) != len(all) {
 				t.Errorf("%d visits to %d of %d blocks: %v", len(order), len(visited), len(all), err)
 			}

@@ -1,0 +1,154 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/span"
+)
+
+// Reader reads and verifies blocks. It marks a corrupt block in the index, and queues its repair.
+type Reader struct {
+	*storage
+	resync *ResyncQueue
+}
+
+var _ blockapi.Opener = (*Reader)(nil)
+
+// Get reads a block as it is stored.
+func (rd *Reader) Get(ctx context.Context, h object.Hash) (blockapi.Block, error) {
+	rd.counters.Gets.Add(1)
+	return rd.reading(ctx, h, nil)
+}
+
+// Open implements blockapi.Opener.
+func (rd *Reader) Open(ctx context.Context, h object.Hash) (_ blockapi.Stored, err error) {
+	_, opening := span.Start(ctx, "segment.open")
+	defer func() { opening.End(err) }()
+	known, found, err := rd.find(h)
+	if err == nil && !found {
+		err = rd.unknown(h)
+	}
+	if err != nil {
+		return blockapi.Stored{}, err
+	}
+	f, err := rd.log.Open(known.Location)
+	if err != nil {
+		return blockapi.Stored{}, err
+	}
+	rd.counters.Gets.Add(1)
+	return blockapi.Stored{
+		Block: blockapi.Block{Hash: h, PlainBytes: known.PlainBytes, Encoding: known.Encoding},
+		File:  f, Offset: known.Offset, Bytes: known.StoredBytes, Checksum: known.Checksum,
+	}, nil
+}
+
+// Verify reads a block and holds everything that is known of it against its
+// content: the index entry, the record's header, the hash. It returns the size as
+// stored. What is wrong is counted and queued, to be replaced by the copy of
+// another node. Errors: NotFound, Corrupt.
+func (rd *Reader) Verify(ctx context.Context, h object.Hash) (storedBytes int64, err error) {
+	var verified segment.Location
+	b, err := rd.reading(ctx, h, func(b blockapi.Block, at segment.Location) error {
+		verified = at
+		if err := rd.log.Check(segment.Entry{Location: at, Hash: h, Encoding: b.Encoding, PlainBytes: b.PlainBytes}); err != nil {
+			return err
+		}
+		if err := rd.codec.Verify(b); err != nil {
+			return fault.Wrap(fault.Corrupt, err, "block %s", h)
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	storedBytes = int64(len(b.Data))
+	rd.opts.Buffers.Put(b.Data)
+	return storedBytes, rd.recordVerified(ctx, h, verified)
+}
+
+// Check reads the copy of a block and holds it against its hash, and notes when
+// it is not good: found is false when there is none, or no good one.
+func (rd *Reader) Check(ctx context.Context, h object.Hash) (found bool, err error) {
+	_, err = rd.Verify(ctx, h)
+	switch {
+	case fault.Is(err, fault.NotFound), fault.Is(err, fault.Corrupt):
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// reading reads a block that passes a check, nil for none.
+func (rd *Reader) reading(ctx context.Context, h object.Hash, check func(blockapi.Block, segment.Location) error) (blockapi.Block, error) {
+	// A compaction may move the block between the look-up and the read, but
+	// hardly again and again.
+	var at segment.Location
+	for range 10 {
+		if err := ctx.Err(); err != nil {
+			return blockapi.Block{}, err
+		}
+		var b blockapi.Block
+		var err error
+		b, at, err = rd.read(ctx, h)
+		if err == nil && check != nil {
+			if err = check(b, at); err != nil {
+				rd.opts.Buffers.Put(b.Data)
+				b = blockapi.Block{}
+			}
+		}
+		if !errors.Is(err, segment.ErrGone) {
+			if fault.Is(err, fault.Internal) && at != (segment.Location{}) {
+				// The disk does not give it back: as bad as a wrong one.
+				err = fault.Wrap(fault.Corrupt, err, "block %s cannot be read", h)
+			}
+			if fault.Is(err, fault.Corrupt) && !rd.liesAt(h, at) {
+				continue // its place was given back to the disk while it was read
+			}
+			if fault.Is(err, fault.Corrupt) {
+				rd.counters.CorruptReads.Add(1)
+				rd.opts.Log.LogAttrs(ctx, slog.LevelError, "a stored block is corrupt",
+					slog.String("block", h.String()), slog.Any("error", err))
+				rd.recordUnreadable(ctx, h, at)
+			}
+			return b, err
+		}
+	}
+	rd.recordUnreadable(ctx, h, at)
+	return blockapi.Block{}, fault.New(fault.Corrupt, "block %s: its segment is missing", h)
+}
+
+// read looks for a block once, and says where.
+func (rd *Reader) read(ctx context.Context, h object.Hash) (blockapi.Block, segment.Location, error) {
+	_, look := span.Start(ctx, "badger.get")
+	known, found, err := rd.find(h)
+	look.End(err)
+	if err != nil {
+		return blockapi.Block{}, segment.Location{}, err
+	}
+	if !found {
+		return blockapi.Block{}, segment.Location{}, rd.unknown(h)
+	}
+	buf := rd.opts.Buffers.Get(int(known.StoredBytes))
+	_, reading := span.Start(ctx, "segment.read")
+	reading.Int("hangar.bytes", known.StoredBytes)
+	err = rd.log.Read(known.Location, buf)
+	reading.End(err)
+	if err != nil {
+		rd.opts.Buffers.Put(buf)
+		return blockapi.Block{}, known.Location, err
+	}
+	return blockapi.Block{Hash: h, PlainBytes: known.PlainBytes, Encoding: known.Encoding, Data: buf}, known.Location, nil
+}
+
+// unknown is the error for a block that the index does not know.
+func (rd *Reader) unknown(h object.Hash) error {
+	if rd.opts.Damaged() {
+		return fault.New(fault.Unavailable, "the index is being repaired, and block %s is not found yet", h)
+	}
+	return fault.New(fault.NotFound, "no block %s", h)
+}

@@ -1,0 +1,175 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"hangar.example/hangar.git/services/blocks/internal/index"
+	"hangar.example/hangar.git/services/blocks/internal/volume"
+	"hangar.example/hangar.git/shared/blocks/blockapi"
+	"hangar.example/hangar.git/shared/blocks/segment"
+	"hangar.example/hangar.git/shared/disk/kv"
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/span"
+)
+
+// Writer stores blocks and adds references to them, for clients and for resync. It syncs a record
+// before it indexes the record.
+type Writer struct {
+	*storage
+	fence  *Fence
+	reader *Reader
+	resync *ResyncQueue
+}
+
+// Put stores a block durably for an owner, or references an intact copy that is stored already.
+func (w *Writer) Put(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) error {
+	if done, err := w.deduplicate(ctx, epoch, owner, b); done || err != nil {
+		return err
+	}
+	return w.write(ctx, w.fence.fenced(epoch), owner, b)
+}
+
+// deduplicate validates a put, and completes it with a reference if an intact copy is stored.
+func (w *Writer) deduplicate(ctx context.Context, epoch uint64, owner blockapi.Owner, b blockapi.Block) (done bool, err error) {
+	if err := w.fence.check(epoch); err != nil { // before the work
+		w.counters.OldEpochs.Add(1)
+		return false, err
+	}
+	if err := w.codec.Verify(b); err != nil {
+		return false, err
+	}
+	if err := w.writable(); err != nil {
+		return false, err
+	}
+	w.counters.Puts.Add(1)
+	if intact, err := w.reader.Intact(ctx, b.Hash); err != nil || !intact {
+		return false, err
+	}
+	if missing, err := w.refer(ctx, w.fence.fenced(epoch), owner, []object.Hash{b.Hash}); err != nil || len(missing) > 0 {
+		return false, err
+	}
+	w.counters.Known.Add(1)
+	return true, nil
+}
+
+// write stores a block, in place of any older copy.
+func (w *Writer) write(ctx context.Context, commit commit, owner blockapi.Owner, b blockapi.Block) error {
+	at, err := w.durably(ctx, b, volume.Placement{Version: owner.Version})
+	if err != nil {
+		return err
+	}
+	defer w.log.Settle(at)
+	return w.indexRecords(ctx, commit, newPending(owner, b, at))
+}
+
+// durably writes a block's record and makes it durable. The caller settles it.
+// Where a directory turns out not to sync, the next one is tried: what may lie
+// in the first is remembered by nobody.
+func (w *Writer) durably(ctx context.Context, b blockapi.Block, p volume.Placement) (segment.Location, error) {
+	var failed error
+	for range w.log.Len() {
+		at, err := w.append(ctx, b, p)
+		if err != nil && failed != nil {
+			err = fault.Wrap(fault.KindOf(err), errors.Join(failed, err), "after a directory failed")
+		}
+		if err != nil {
+			return segment.Location{}, err
+		}
+		_, syncing := span.Start(ctx, "segment.sync")
+		err = w.log.Sync(at)
+		syncing.End(err)
+		if err == nil {
+			return at, nil
+		}
+		w.log.Settle(at)
+		failed = err
+	}
+	return segment.Location{}, failed
+}
+
+// append writes a block's record, not yet durable. The caller settles it.
+func (w *Writer) append(ctx context.Context, b blockapi.Block, p volume.Placement) (segment.Location, error) {
+	_, writing := span.Start(ctx, "segment.append")
+	at, err := w.log.Append(b, p)
+	writing.Int("hangar.bytes", int64(len(b.Data)))
+	writing.End(err)
+	return at, err
+}
+
+// Reference adds an owner to blocks. It refuses blocks that are known to be missing, and reads the
+// others only while the index is being rebuilt.
+func (w *Writer) Reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash) ([]object.Hash, error) {
+	return w.reference(ctx, epoch, owner, hashes, w.opts.Damaged())
+}
+
+// reference references blocks, and returns the ones that it could not. With verify, it references
+// only Intact blocks.
+func (w *Writer) reference(ctx context.Context, epoch uint64, owner blockapi.Owner, hashes []object.Hash, verify bool) (missing []object.Hash, err error) {
+	if err := w.fence.check(epoch); err != nil {
+		w.counters.OldEpochs.Add(1)
+		return nil, err
+	}
+	if verify {
+		if hashes, missing, err = w.reader.splitIntact(ctx, hashes); err != nil {
+			return nil, err
+		}
+	}
+	for some := range slices.Chunk(hashes, index.MaxChange) {
+		part, err := w.refer(ctx, w.fence.fenced(epoch), owner, some)
+		if err != nil {
+			return nil, err
+		}
+		missing = append(missing, part...)
+	}
+	return missing, nil
+}
+
+// refer references known blocks in one commit, and returns the unknown and missing ones.
+func (w *Writer) refer(ctx context.Context, commit commit, owner blockapi.Owner, hashes []object.Hash) (missing []object.Hash, err error) {
+	err = commit(ctx, func(tx *kv.Tx) error {
+		missing, err = index.Refer(tx, w.touch(owner), hashes)
+		return err
+	})
+	return missing, err
+}
+
+// Refer makes owners refer to a block that is here: what other nodes have. No
+// epoch fences it. It says no when there is no such block.
+func (w *Writer) Refer(ctx context.Context, h object.Hash, owners []blockapi.Owner) (bool, error) {
+	for _, o := range owners {
+		missing, err := w.refer(ctx, w.committer.Update, o, []object.Hash{h})
+		if err != nil || len(missing) > 0 {
+			return false, err
+		}
+		w.counters.RepairedRefs.Add(1)
+	}
+	return true, nil
+}
+
+// Take stores a block that other nodes have, for an owner, and in place of a
+// copy that cannot be read. No epoch fences it. The block was verified.
+func (w *Writer) Take(ctx context.Context, owner blockapi.Owner, b blockapi.Block) error {
+	if err := w.writable(); err != nil {
+		return err
+	}
+	err := w.write(ctx, w.committer.Update, owner, b)
+	if err == nil {
+		w.counters.Repaired.Add(1)
+	}
+	return err
+}
+
+// RepairHeader rewrites a block that fails verification although its content matches its hash,
+// because the header of its record is corrupt. It returns false if the content is bad too.
+func (w *Writer) RepairHeader(ctx context.Context, owner blockapi.Owner, h object.Hash) (bool, error) {
+	if b, _, err := w.reader.read(ctx, h); err == nil {
+		defer w.opts.Buffers.Put(b.Data)
+		if w.codec.Verify(b) == nil {
+			return true, w.Take(ctx, owner, b)
+		}
+	}
+	return false, nil
+}
