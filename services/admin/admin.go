@@ -15,7 +15,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/admin/internal/alerts"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
@@ -38,6 +37,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey/keyservice"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/runtime/work"

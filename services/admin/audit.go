@@ -3,6 +3,7 @@ package admin
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -81,7 +82,12 @@ func (s *Service) startAuditJobs(g *lifecycle.Group) {
 	}
 	g.Go("audit log", s.auditor.Run)
 	if s.deps.Clock != nil {
-		k.Confirmed = s.deps.Clock.Confirmed
+		k.Confirmed = func() time.Time {
+			if s.deps.Clock.Settling() > 0 {
+				return time.Time{}
+			}
+			return s.deps.Clock.Confirmed()
+		}
 	}
 	g.Go("old audit entries and usage", k.Run)
 }

@@ -43,7 +43,7 @@ func (s *Service) followRules(g *lifecycle.Group, set *work.Set) (*work.Task, er
 		Step: func(ctx context.Context, cursor []byte) (work.Step, error) {
 			return s.ops.Buckets.LifecycleStep(ctx, cursor, func(err error) { task.Result(err) })
 		},
-		Interval: work.Daily, Prompt: true,
+		Interval: work.Daily, Prompt: true, Postpone: s.deps.Clock.Settling,
 	})
 	if err != nil {
 		return nil, err

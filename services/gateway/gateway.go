@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
@@ -42,6 +41,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
@@ -388,16 +388,24 @@ func (g *Gateway) required(l feature.Level, title string) func() error {
 }
 
 // retention is what a new version gets that does not ask for another.
-func (g *Gateway) retention(id object.BucketID, made time.Time) record.Retention {
+func (g *Gateway) retention(id object.BucketID, made time.Time) (record.Retention, error) {
 	b := g.deps.View().Bucket(id)
 	if b == nil || b.ObjectLock == nil || b.ObjectLock.Default == nil {
-		return record.Retention{}
+		return record.Retention{}, nil
 	}
-	r := record.Retention{Mode: record.Governance, Until: b.ObjectLock.Default.From(made)}
-	if b.ObjectLock.Default.Mode == setting.Compliance {
-		r.Mode = record.Compliance
+	if b.ObjectLock.Default.Mode != setting.Compliance {
+		return record.Retention{Mode: record.Governance, Until: b.ObjectLock.Default.From(made)}, nil
 	}
-	return r
+
+	// Nobody can shorten a compliance lock, so it must not start at a doubtful date.
+	if g.deps.Clock != nil {
+		now, err := g.deps.Clock.Certain()
+		if err != nil {
+			return record.Retention{}, err
+		}
+		made = now.Truncate(time.Millisecond).UTC()
+	}
+	return record.Retention{Mode: record.Compliance, Until: b.ObjectLock.Default.From(made)}, nil
 }
 
 // limits are those of a bucket's quota.

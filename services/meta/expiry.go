@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/meta/internal/expirer"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/work"
 )
@@ -54,6 +54,6 @@ func (s *Service) expiry(n node) (*work.Task, error) {
 			}
 			return work.Step{Cursor: next, Progress: fmt.Sprintf("%d objects checked since the start", e.Examined.Load()), Done: end}, err
 		},
-		Interval: work.Daily, Prompt: true,
+		Interval: work.Daily, Prompt: true, Postpone: clock.Settling,
 	})
 }

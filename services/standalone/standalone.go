@@ -18,7 +18,6 @@ import (
 	"sync"
 	"time"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
@@ -36,6 +35,7 @@ import (
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"

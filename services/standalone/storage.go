@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/meta"
@@ -14,6 +13,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/runtime/telemetry"

@@ -76,6 +76,14 @@ func TestClockJumpOnOneServerDeletesNothing(t *testing.T) {
 	if _, err := get(ctx, c, *key); err != nil {
 		t.Errorf("the object has expired early: %v", err)
 	}
+	if _, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: vault, Key: key, Body: strings.NewReader("x")}); code(err) != "ServiceUnavailable" {
+		t.Errorf("upload under a default compliance lock with the clock ahead: got %v, want ServiceUnavailable", err)
+	}
+	var export struct{ ConfirmedTime *time.Time }
+	require.NoError(t, harness.AdminCall(s.Admin, http.MethodPost, "/v2/ExportControlRecords?after=-", nil, &export))
+	if got := export.ConfirmedTime; got == nil || !got.IsZero() {
+		t.Errorf("the time by which backups are pruned: got %v, want the zero time", got)
+	}
 	deletion := &s3.DeleteObjectInput{Bucket: vault, Key: key, VersionId: locked.VersionId}
 	if _, err := c.DeleteObject(ctx, deletion); code(err) != "AccessDenied" {
 		t.Errorf("deleting the locked version: %v", err)

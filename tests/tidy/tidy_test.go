@@ -145,8 +145,10 @@ var layers = map[string][]string{
 	"shared/runtime/config":    {"fault", "quantity"},
 	"shared/runtime/telemetry": {"fault", "certificate", "connlimit"},
 	"shared/runtime/work":      {"fault", "nodeapi", "lifecycle", "quantity", "atomicfile", "patience"},
-	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "lifecycle", "freespace", "allowance", "patience", "sealkey", "osfile"},
+	"shared/runtime/process":   {"object", "certificate", "datadir", "fault", "feature", "layout", "rpc", "catalog", "control", "metaapi", "nodeapi", "telemetry", "config", "lifecycle", "freespace", "allowance", "patience", "sealkey", "osfile", "clockguard"},
 	"shared/runtime/turnstile": {},
+
+	"shared/runtime/clockguard": {"object", "fault", "layout", "atomicfile", "patience"},
 }
 
 // contracts are packages of types, interfaces and pure judgement. What carries

@@ -21,6 +21,7 @@ var (
 	tooNew        = failed("left out, since the older release cannot read them")
 	midRestore    = failed("unfinished restore, so the backup may lack data, and nothing was pruned")
 	notRecorded   = skipped("result not recorded")
+	clockInDoubt  = skipped("pruning skipped, since the store cannot confirm the time")
 	fileVerified  = done("of the files verified")
 	fileDamaged   = skipped("of the files damaged; a backup replaces them if the store still has their data")
 	fileRedundant = failed("of the files damaged without loss of data; the next backup replaces them")

@@ -24,16 +24,25 @@ const (
 
 // expiredBackups returns the indexes of the backups to prune, given their start times in order.
 // Ages are measured from the median of the last three start times, so that one wrong clock reading
-// does not expire backups.
-func expiredBackups(began []time.Time, keep time.Duration) (drop []int) {
+// does not expire backups, and at most from confirmed, a time that is known to have passed.
+func expiredBackups(began []time.Time, keep time.Duration, confirmed time.Time) (drop []int) {
 	if len(began) <= keepLast {
 		return nil
 	}
 	last := slices.SortedFunc(slices.Values(began[len(began)-keepLast:]), time.Time.Compare)
 	now := last[len(last)/2]
+	if now.After(confirmed) {
+		now = confirmed
+	}
+
 	type period struct{ kind, number int64 }
 	seen := map[period]bool{}
 	for i := len(began) - 1; i >= 0; i-- {
+		// A backup that is dated well before its predecessors may be as new as the next backup.
+		if backdated(began, i, now) && !slices.Contains(drop, i+1) {
+			continue
+		}
+
 		age, days := now.Sub(began[i]), began[i].Unix()/int64(day/time.Second)
 		p := period{1, days}
 		if age > keepDailyFor {
@@ -48,8 +57,15 @@ func expiredBackups(began []time.Time, keep time.Duration) (drop []int) {
 	return drop
 }
 
+// backdated reports whether a backup is dated more than a day before an earlier backup whose date
+// has passed.
+func backdated(began []time.Time, i int, now time.Time) bool {
+	limit := began[i].Add(day)
+	return slices.ContainsFunc(began[:i], func(earlier time.Time) bool { return earlier.After(limit) && !earlier.After(now) })
+}
+
 // expired returns the backups of a lineage to prune. The newest backup that lacks no object is kept.
-func (s *session) expired(lineage int, keep time.Duration) (drop []*index) {
+func (s *session) expired(lineage int, keep time.Duration, confirmed time.Time) (drop []*index) {
 	var regular []*index
 	var began []time.Time
 	var lastComplete *index
@@ -61,7 +77,7 @@ func (s *session) expired(lineage int, keep time.Duration) (drop []*index) {
 		}
 	}
 	newest := 0
-	for _, i := range expiredBackups(began, keep) {
+	for _, i := range expiredBackups(began, keep, confirmed) {
 		if regular[i] != lastComplete {
 			drop, newest = append(drop, regular[i]), max(newest, regular[i].Number)
 		}
@@ -73,6 +89,19 @@ func (s *session) expired(lineage int, keep time.Duration) (drop []*index) {
 		}
 	}
 	return drop
+}
+
+// confirmTime sets t.confirmed to the earlier of this machine's time and the store's confirmed time,
+// which older stores do not report.
+func (t *backupRun) confirmTime(local time.Time, store *time.Time) {
+	t.confirmed = local
+	if store != nil && store.Before(local) {
+		t.confirmed = *store
+	}
+
+	if t.confirmed.IsZero() && t.options.Keep > 0 {
+		t.log.Record(clockInDoubt, ledger.Item{Name: "see hangar health"})
+	}
 }
 
 // Prune deletes the backups with the given numbers, the expired backups unless keep is 0, and all files
@@ -89,7 +118,7 @@ func Prune(ctx context.Context, p Repository, keep time.Duration, forget []int, 
 		}
 		for _, head := range lineageHeads(s.backups) {
 			if keep > 0 {
-				drop = append(drop, s.expired(head.Lineage, keep)...)
+				drop = append(drop, s.expired(head.Lineage, keep, time.Now())...)
 			}
 		}
 		if err := s.takeInventory(ctx); err != nil {

@@ -20,7 +20,7 @@ func TestOldBackupsAreThinnedOut(t *testing.T) {
 	var kept []time.Time
 	for at := now.Add(-200 * day); !at.After(now); at = at.Add(time.Hour) {
 		kept = append(kept, at)
-		for _, i := range slices.Backward(expiredBackups(kept, 100*day)) {
+		for _, i := range slices.Backward(expiredBackups(kept, 100*day, at)) {
 			kept = slices.Delete(kept, i, i+1)
 		}
 	}
@@ -48,14 +48,24 @@ func TestAClockThatIsWrongOnceDropsNothing(t *testing.T) {
 	for _, wrong := range []time.Time{now.AddDate(20, 0, 0), time.Unix(0, 0)} {
 		times := append(slices.Clone(began), wrong)
 		for range 5 { // the following backups must not prune either
-			if drop := expiredBackups(times, 30*day); slices.ContainsFunc(drop, func(i int) bool { return i != len(began) }) {
+			if drop := expiredBackups(times, 30*day, times[len(times)-1]); len(drop) > 0 {
 				t.Errorf("a clock at %s drops %v of %d backups", wrong, drop, len(times))
 			}
 			now = now.Add(time.Hour)
 			times = append(times, now)
 		}
 	}
-	if drop := expiredBackups(began[:3], time.Second); len(drop) > 0 {
+	if drop := expiredBackups(began[:3], time.Second, now); len(drop) > 0 {
 		t.Error("the newest three went")
+	}
+}
+
+func TestBackupsAgeOnlyByTheConfirmedTime(t *testing.T) {
+	now := time.Date(2027, 3, 10, 12, 0, 0, 0, time.UTC)
+	began := append(daily(10, now), daily(5, now.AddDate(20, 0, 0))...)
+	for name, confirmed := range map[string]time.Time{"right": now.Add(5 * day), "in doubt": {}} {
+		if drop := expiredBackups(began, 30*day, confirmed); len(drop) > 0 {
+			t.Errorf("the store's clock is %s: backups %v expire, want none", name, drop)
+		}
 	}
 }

@@ -67,6 +67,9 @@ type backupRun struct {
 	writing remote.KeyLocks
 	// written is the new backup, once it is durable.
 	written *index
+	// confirmed is the time by which backups age. It is zero, so that none expires, while the store's
+	// clock is in doubt.
+	confirmed time.Time
 
 	// counters and attempt start again when the copy is repeated after pruning.
 	counters
@@ -137,7 +140,7 @@ func (t *backupRun) run(ctx context.Context) error {
 	// Checking the backups reads all row files, so a series of partial verifications does it once.
 	check := verify.Of > 0 && (verify.Index == 0 || !t.matchesCheckpoint() || len(t.savedDamage) > 0 || t.unreadIndex() != nil)
 	if err = t.take(ctx, b); isFull(err) && t.prunes(b) {
-		if e := t.prune(ctx, t.expired(b.Lineage, t.options.Keep), true); e != nil || t.log.Report().Of(fileFreed).Count == 0 {
+		if e := t.prune(ctx, t.expired(b.Lineage, t.options.Keep, t.confirmed), true); e != nil || t.log.Report().Of(fileFreed).Count == 0 {
 			return errors.Join(err, e, t.log.Report().Err())
 		}
 		err = t.take(ctx, b)
@@ -168,6 +171,7 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 	}
 	b.Cluster, b.Region, b.Control = store.Cluster, store.Region, store.Records
 	b.noteRestores(store.Restores)
+	t.confirmTime(b.Began, store.ConfirmedTime)
 	if t.names, err = namesOf(b.Control); err != nil {
 		return nil, err
 	}
@@ -327,7 +331,7 @@ func (t *backupRun) upkeep(ctx context.Context, b *Backup, check bool) error {
 		t.log.Record(backupUnread, failure(x.String(), fmt.Errorf("%w; run a backup with --verify", x.err)))
 	}
 	if t.files.clearNeeded(); t.prunes(b) {
-		if err := t.prune(ctx, t.expired(b.Lineage, t.options.Keep), false); err != nil {
+		if err := t.prune(ctx, t.expired(b.Lineage, t.options.Keep, t.confirmed), false); err != nil {
 			return err
 		}
 	}

@@ -52,6 +52,9 @@ type (
 		More bool `json:"more,omitempty"`
 		// Restores accompanies the last page of a paginated export.
 		Restores *Restores `json:"restores,omitempty"`
+		// ConfirmedTime also accompanies the last page. It is the time by which backups may be pruned, or
+		// the zero time while the cluster's clocks are in doubt. Releases before 1.2 omit it.
+		ConfirmedTime *time.Time `json:"confirmedTime,omitempty"`
 	}
 	// Restores is a cluster's record of the restores into it.
 	Restores struct {

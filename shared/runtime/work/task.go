@@ -37,6 +37,9 @@ type TaskOptions struct {
 	Interval Interval
 	// Prompt makes the first run by itself begin at once.
 	Prompt bool
+	// Postpone, unless nil, returns how much longer the task must wait before it starts or resumes a
+	// run by itself. Start and Resume are not delayed.
+	Postpone func() time.Duration
 }
 
 // Step is how far a run has come.
@@ -60,6 +63,7 @@ type Task struct {
 	kept     keptTask           // guarded by mu
 	interval Interval           // guarded by mu
 	saved    time.Time          // guarded by mu: when the file last had all of kept
+	ordered  bool               // guarded by mu: an operator has started or resumed the current run
 	run      uint64             // guarded by mu: counts runs begun and cancelled
 	stop     context.CancelFunc // guarded by mu: ends the step under way; nil without
 	wake     chan struct{}      // guarded by mu: closed by the next order
@@ -204,7 +208,7 @@ func (t *Task) notes() (notes []string) {
 // is under way or paused), StorageFull.
 func (t *Task) Start() error {
 	return t.order(func(k *keptTask) error {
-		if k.Running {
+		if k.Running && t.postponed() == 0 {
 			return fault.New(fault.Conflict, "%s is under way", t.opts.Name)
 		}
 		t.begin(k)
@@ -262,6 +266,7 @@ func (t *Task) order(change func(*keptTask) error) error {
 		return err
 	}
 	t.kept, t.saved = k, time.Now()
+	t.ordered = k.Running
 	t.notify()
 	return nil
 }
@@ -314,6 +319,9 @@ func (t *Task) due() (run uint64, cursor []byte, wait time.Duration, wake <-chan
 		return 0, nil, min(k.PausedUntil.Sub(now), look), t.wake
 	}
 	k.PausedUntil = time.Time{}
+	if wait := t.postponed(); wait > 0 {
+		return 0, nil, wait, t.wake
+	}
 	if !k.Running {
 		// None yet, or farther than it may be: the interval has become shorter, or
 		// the clock was set back.
@@ -334,6 +342,14 @@ func (t *Task) due() (run uint64, cursor []byte, wait time.Duration, wake <-chan
 		t.save()
 	}
 	return t.run, k.Cursor, 0, t.wake
+}
+
+// postponed returns the remaining delay of TaskOptions.Postpone. The caller holds mu.
+func (t *Task) postponed() time.Duration {
+	if t.opts.Postpone == nil || t.ordered {
+		return 0
+	}
+	return t.opts.Postpone()
 }
 
 // step does a piece of a run, then rests.
@@ -392,6 +408,7 @@ func (t *Task) advance(ctx context.Context, run uint64, next Step, err error) (w
 	if next.Done {
 		k.Running, k.PausedUntil, k.Ended = false, time.Time{}, time.Now()
 		t.schedule(k)
+		t.ordered = false
 		t.run++
 	}
 	if next.Done || time.Since(t.saved) >= keepEvery {

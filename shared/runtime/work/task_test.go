@@ -326,3 +326,27 @@ func TestIntervalIsAVariable(t *testing.T) {
 		}
 	})
 }
+
+func TestPostponeDelaysOnlyScheduledRuns(t *testing.T) {
+	for ordered, want := range map[bool]int64{false: 0, true: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			end := time.Now().Add(time.Hour)
+			c := newCounting(t, "", 1, work.TaskOptions{
+				Interval: work.Daily, Prompt: true, Postpone: func() time.Duration { return max(0, time.Until(end)) },
+			})
+			defer c.run(t)()
+			if ordered {
+				do(t, c.Start)
+			}
+
+			time.Sleep(time.Hour - time.Minute)
+			if got := c.steps.Load(); got != want {
+				t.Errorf("ordered %t: got %d runs during the delay, want %d", ordered, got, want)
+			}
+			time.Sleep(2 * time.Minute)
+			if got := c.steps.Load(); got != 1 {
+				t.Errorf("ordered %t: got %d runs after the delay, want 1", ordered, got)
+			}
+		})
+	}
+}

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"strconv"
+	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/backups"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
@@ -40,10 +41,21 @@ func exportControlRecords(c call, _ nothing) (out adminapi.ControlRecords, err e
 	if after := c.Query("after"); err == nil && after != "" {
 		if out.Records, out.More = backups.RecordsAfter(out.Records, after); !out.More {
 			out.Restores, err = c.s.ops.Backups.Restores(c.ctx)
+			out.ConfirmedTime = new(pruningTime(c))
 		}
 	}
 	out.Records = wire.NonNil(out.Records)
 	return out, err
+}
+
+// pruningTime returns the confirmed time, or the zero time: a doubtful clock must not prevent a backup.
+func pruningTime(c call) time.Time {
+	now, err := c.s.ops.ConfirmedTime(c.ctx)
+	if err != nil {
+		c.s.ops.Log.WarnContext(c.ctx, "old backups are not pruned", "error", err)
+		return time.Time{}
+	}
+	return now.UTC()
 }
 
 func importControlRecords(c call, in adminapi.ControlRecords) (out adminapi.ImportedRecords, err error) {

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/admin/internal/coordinator"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -19,6 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 

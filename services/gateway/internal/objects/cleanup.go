@@ -179,7 +179,8 @@ func (s *Service) sweepWaiting(ctx context.Context, due <-chan waiting) {
 		case <-ctx.Done():
 			return
 		case w := <-due:
-			if patience.Sleep(ctx, max(0, w.due.Sub(s.cfg.Now()))) != nil {
+			// The wait is bounded, because the clock may have been set back.
+			if patience.Sleep(ctx, min(w.due.Sub(s.cfg.Now()), s.cfg.Grace+time.Second)) != nil {
 				return
 			}
 			s.sweepPrefix(ctx, w)

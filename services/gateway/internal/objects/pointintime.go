@@ -126,7 +126,9 @@ func (p pointInTime) rewind(ctx context.Context, at Location) (ledger.Outcome, e
 	}
 	defer leave()
 	var defaults record.ObjectHead
-	p.applyDefaultRetention(at, &defaults)
+	if err := p.applyDefaultRetention(at, &defaults); err != nil {
+		return outcome, err
+	}
 	_, err = p.change(ctx, at, func(c *versions.Change) error {
 		switch now := c.Latest(); {
 		case now == nil || now.Place() != state.Latest.Place():

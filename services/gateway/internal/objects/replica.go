@@ -143,7 +143,9 @@ func (s *Service) completeReplica(in *CompleteInput, head *record.ObjectHead) er
 // Errors: errDuplicateReplica.
 func (s *Service) insert(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions) error {
 	head.Apart = true
-	s.applyDefaultRetention(at, head)
+	if err := s.applyDefaultRetention(at, head); err != nil {
+		return err
+	}
 	var arrived record.ObjectHead
 	err := s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error {
 		found, err := c.Original(head)

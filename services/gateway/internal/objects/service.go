@@ -96,7 +96,7 @@ type Config struct {
 	Seals   *seal.Ring
 	Sealing func() bool
 	// Retention is that of a new version of a bucket, made at a time; nil means none.
-	Retention func(b object.BucketID, made time.Time) record.Retention
+	Retention func(b object.BucketID, made time.Time) (record.Retention, error)
 	// Notifications say who is to hear of changes in a bucket; nil means nobody ever is. They
 	// are looked up for each write, so it must not wait for anything.
 	Notifications func(object.BucketID) setting.Notifications

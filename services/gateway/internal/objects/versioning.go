@@ -136,17 +136,20 @@ func translateVersionError(at Location, err error) error {
 func (s *Service) putVersion(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions, mode Versioning) error {
 	head.Named = mode == Enabled
 	if head.Apart = head.Named; head.Named {
-		s.applyDefaultRetention(at, head)
+		if err := s.applyDefaultRetention(at, head); err != nil {
+			return err
+		}
 	}
 	return s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error { return c.Put(*head, body) })
 }
 
 // applyDefaultRetention gives a new version its bucket's default retention, unless the version
 // already has a retention.
-func (s *Service) applyDefaultRetention(at Location, head *record.ObjectHead) {
+func (s *Service) applyDefaultRetention(at Location, head *record.ObjectHead) (err error) {
 	if s.cfg.Retention != nil && head.Retention.Mode == record.Unlocked {
-		head.Retention = s.cfg.Retention(at.Bucket, s.now())
+		head.Retention, err = s.cfg.Retention(at.Bucket, s.now())
 	}
+	return err
 }
 
 // addVersion adds a version to the object with the given callback, if the preconditions hold.

@@ -229,8 +229,8 @@ func TestDefaultRetention(t *testing.T) {
 	mode := Enabled
 	w := newWorld(t, func(c *Config) {
 		c.Versioning = func(object.BucketID) Versioning { return mode }
-		c.Retention = func(_ object.BucketID, made time.Time) record.Retention {
-			return record.Retention{Mode: record.Compliance, Until: made.Add(time.Hour)}
+		c.Retention = func(_ object.BucketID, made time.Time) (record.Retention, error) {
+			return record.Retention{Mode: record.Compliance, Until: made.Add(time.Hour)}, nil
 		}
 	})
 	at := w.at("k")

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/gateway/internal/content"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
@@ -23,6 +22,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/setting"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -89,6 +89,7 @@ var sentinels = []webapi.Sentinel{
 	{access.ErrNoSuchKey, invalidAccessKeyID},
 	{access.ErrNoSuchBucket, code("NoSuchBucket", http.StatusNotFound, "The specified bucket does not exist")},
 	{access.ErrBucketBusy, code("SlowDown", http.StatusServiceUnavailable, access.Busy)}, // which clients repeat
+	{clockguard.ErrInDoubt, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is in doubt, so the bucket's compliance lock could end too early or too late. See hangar health.")},
 	{clockguard.ErrBehind, code("ServiceUnavailable", http.StatusServiceUnavailable, "The server's clock is far behind, so the object would expire or lose its retention early. Set the clock; see hangar health.")},
 
 	{setting.ErrMalformed, malformedXML},

@@ -74,8 +74,6 @@ type Runner struct {
 	Window work.Window
 	Log    *slog.Logger
 	Now    func() time.Time
-	// ConfirmTime, unless nil, fails while the clock is in doubt. No backup is pruned then.
-	ConfirmTime func(context.Context) (time.Time, error)
 }
 
 // Run backs up whenever a backup is due, and retries after a failure, until ctx ends.
@@ -146,12 +144,6 @@ func (r *Runner) backUp(ctx context.Context, s schedule, began time.Time) error 
 	// A destination that once had a backup, also from the command line, and is empty now is not mounted.
 	used := slices.Contains(s.Destinations, r.To) || status.LastComplete != nil && status.LastComplete.Destination == repository.String()
 	options := backup.Options{Init: !used, Keep: r.Keep, Verify: s.share(began)}
-	if r.ConfirmTime != nil {
-		if _, err := r.ConfirmTime(ctx); err != nil {
-			options.Keep = 0
-			r.Log.WarnContext(ctx, "cannot prune old backups", "error", err)
-		}
-	}
 	taken, err := backup.Take(ctx, backup.Store{API: r.API}, repository, options)
 	if err == nil {
 		r.Log.InfoContext(ctx, "scheduled backup written", "number", taken.Backup.Number, "failures", taken.Ledger.Err())

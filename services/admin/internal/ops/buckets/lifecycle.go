@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	"hangar.example/hangar.git/internal/clockguard"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -16,6 +15,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/runtime/clockguard"
 	"hangar.example/hangar.git/shared/runtime/lease"
 	"hangar.example/hangar.git/shared/runtime/work"
 )

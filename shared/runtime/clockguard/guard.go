@@ -1,12 +1,14 @@
-// Package clockguard keeps a wrong wall clock from deleting data. It detects jumps of the local
-// clock, and finds the time that a majority of the storage nodes confirms. Lifecycle rules and the
-// end of Object Lock retention use only that time. See docs/operations/clocks.md.
+// Package clockguard keeps a wrong wall clock from doing irreversible harm. It detects jumps of the
+// local clock, and finds the time that a majority of the storage nodes confirms. Deletions by age
+// use only that time, and no default compliance lock starts while the date is in doubt. See
+// docs/operations/clocks.md.
 package clockguard
 
 import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -27,6 +30,10 @@ const (
 	// bootPeriod is how long maxDowntime still applies after a restart. A machine without a battery
 	// clock starts at the time of its shutdown, and NTP corrects that later.
 	bootPeriod = time.Hour
+	// settlePeriod is how long NTP gets to correct a clock that claims a downtime beyond maxStep.
+	settlePeriod = 15 * time.Minute
+	// maxAdvances is the number of accepted forward steps that a correction can undo.
+	maxAdvances = 4
 	// maxSkew is the largest difference between two clocks that agree, as for S3 signatures.
 	maxSkew = 15 * time.Minute
 	// precision is the difference between two times that is attributed to measurement.
@@ -42,6 +49,8 @@ var (
 	ErrPaused = fault.New(fault.Unavailable, "expiry is paused because a clock has jumped; see hangar health")
 	// ErrBehind means that the clock is too far behind to start a lifetime or a retention period.
 	ErrBehind = errors.New("the server's clock is far behind")
+	// ErrInDoubt means that the plausible times are days apart.
+	ErrInDoubt = errors.New("the server cannot tell today's date")
 )
 
 // Options configure a Guard.
@@ -58,9 +67,10 @@ type Options struct {
 
 // Guard checks the wall clock of one process. It is safe for concurrent use.
 type Guard struct {
-	opts   Options
-	polls  singleflight.Group
-	saving sync.Mutex // serializes writes of the state file
+	opts    Options
+	polls   singleflight.Group
+	saving  sync.Mutex    // serializes writes of the state file
+	stepped chan struct{} // wakes Run when the clock has been set
 
 	mu sync.Mutex // guards the fields below
 	// trusted is the last plausible reading of the wall clock, and jump is the clock's distance from
@@ -70,8 +80,15 @@ type Guard struct {
 	// downtime is the unused part of maxDowntime. It lapses one bootPeriod after steadySince.
 	downtime    time.Duration
 	steadySince time.Time
+	// advances are the latest forward steps of more than a day that were accepted, oldest first. Each
+	// was either downtime or an error of the clock.
+	advances []time.Duration
+	// settled is the end of the settlePeriod on the monotonic clock.
+	settled time.Time
 	// majority is the last confirmed time, or zero, and epoch identifies the ring that confirmed it.
+	// The clocks of a majority were at most spread ahead of it.
 	majority anchor
+	spread   time.Duration
 	epoch    uint64
 	file     string // empty if the state is not stored
 }
@@ -97,7 +114,7 @@ func later(a, b time.Time) time.Time {
 
 // New returns a Guard that knows nothing of earlier runs. See Restore.
 func New(o Options) *Guard {
-	return &Guard{opts: o, trusted: anchorAt(later(o.Wall(), earliest))}
+	return &Guard{opts: o, stepped: make(chan struct{}, 1), trusted: anchorAt(later(o.Wall(), earliest))}
 }
 
 // observation is the state of the clock at one moment.
@@ -107,6 +124,7 @@ type observation struct {
 	// majority is zero if no time is confirmed, and age is the age of the confirmation.
 	majority time.Time
 	age      time.Duration
+	spread   time.Duration
 }
 
 // observe reads the wall clock and checks it for a jump.
@@ -114,36 +132,120 @@ func (g *Guard) observe() observation {
 	ring := g.opts.Voters()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	wall := g.opts.Wall()
 	step := wall.Sub(g.trusted.now())
-	if (step-g.jump).Abs() > precision || ring == nil || ring.Epoch != g.epoch {
+	if (step - g.jump).Abs() > precision {
+		if g.undoAdvances(step) || wall.Sub(g.majority.now()).Abs() <= maxSkew {
+			g.downtime -= step
+			step = 0 // the step has corrected the clock
+		}
 		g.majority = anchor{} // the vote may have a different outcome now
+		patience.Wake(g.stepped)
 	}
+	if ring == nil || ring.Epoch != g.epoch {
+		g.majority = anchor{}
+	}
+
 	if g.jump < 0 {
 		g.steadySince = time.Now() // NTP has yet to set the clock
 	} else if g.jump == 0 && time.Since(g.steadySince) > bootPeriod {
 		g.downtime = 0
 	}
-	if g.jump = step; -maxStep <= step && step <= max(maxStep, g.downtime) {
-		g.trusted, g.jump, g.downtime = anchorAt(wall), 0, g.downtime-step
+	g.jump = step
+	if -maxStep <= step && step <= max(maxStep, g.downtime) {
+		g.acceptStep(wall, step)
 	}
-	return observation{wall, g.trusted.now(), g.jump, g.majority.now(), time.Since(g.majority.taken)}
+
+	return observation{wall, g.trusted.now(), g.jump, g.majority.now(), time.Since(g.majority.taken), g.spread}
 }
 
-// now is the wall clock, unless that is known to be behind.
+// acceptStep trusts a clock that has moved by a plausible step. The caller holds mu.
+func (g *Guard) acceptStep(wall time.Time, step time.Duration) {
+	g.trusted = anchorAt(wall)
+	g.jump = 0
+	g.downtime -= step
+
+	if step > day {
+		g.advances = append(g.advances, step)
+		g.advances = g.advances[max(0, len(g.advances)-maxAdvances):]
+	}
+	if step > maxStep {
+		g.settled = time.Now().Add(settlePeriod)
+	}
+}
+
+// undoAdvances reports whether a large backward step returns the clock to the course that it had
+// before its latest advances, and forgets these advances if so. The caller holds mu.
+func (g *Guard) undoAdvances(step time.Duration) bool {
+	if step >= -maxStep {
+		return false
+	}
+
+	for i, advance := range slices.Backward(g.advances) {
+		step += advance
+		if step.Abs() <= maxStep {
+			g.advances = g.advances[:i]
+			g.settled = time.Time{}
+			return true
+		}
+	}
+	return false
+}
+
+// now implements Guard.Now.
 func (o observation) now() time.Time {
+	latest := o.majority.Add(o.spread)
 	switch {
 	case o.majority.IsZero() && o.jump < 0:
 		return o.trusted
+	case o.majority.IsZero():
+		return o.wall
 	case o.majority.After(o.wall.Add(maxSkew)):
 		return o.majority
+	case o.wall.After(latest.Add(maxSkew)):
+		return latest
 	}
 	return o.wall
 }
 
-// Now returns the time with which new data is dated: the wall clock, or the latest time known to
-// have passed if the wall clock is behind. Data therefore does not age when the clock is corrected.
+// inDoubt reports whether the plausible times are more than maxStep apart.
+func (o observation) inDoubt() bool {
+	if o.majority.IsZero() {
+		return o.jump != 0
+	}
+	return o.spread > maxStep
+}
+
+// Now returns the time with which new data is dated: the wall clock, unless a majority outvotes it.
+// After an unconfirmed jump it is the later of the two times, so that data does not age when the
+// clock is corrected.
 func (g *Guard) Now() time.Time { return g.observe().now() }
+
+// Certain is Now for the start of a period that must be neither too short nor too long, such as a
+// compliance lock. Errors: Unavailable with ErrInDoubt.
+func (g *Guard) Certain() (time.Time, error) {
+	o := g.observe()
+	ring := g.opts.Voters()
+	awaitsPeers := o.majority.IsZero() && g.Settling() > 0 && ring != nil && len(ring.Nodes) > 1
+	if o.inDoubt() || awaitsPeers {
+		return time.Time{}, fault.Wrap(fault.Unavailable, ErrInDoubt, "its clock shows %s", o.wall.UTC().Format(time.DateOnly))
+	}
+	return o.now(), nil
+}
+
+// Settling returns how much longer scheduled deletions should wait for NTP, after a start at which
+// the clock was days later than at the shutdown. A nil Guard returns 0.
+func (g *Guard) Settling() time.Duration {
+	if g == nil {
+		return 0
+	}
+
+	g.observe()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return max(0, time.Until(g.settled))
+}
 
 // Jumped reports whether the wall clock has made a jump that nobody has confirmed.
 func (g *Guard) Jumped() bool { return g.observe().jump != 0 }
@@ -170,14 +272,21 @@ func (g *Guard) Accept(date string) error {
 	}
 	g.mu.Lock()
 	g.trusted, g.jump, g.downtime, g.majority = anchorAt(wall), 0, 0, anchor{}
+	g.advances = nil
+	g.settled = time.Time{}
 	g.mu.Unlock()
 	g.Save()
 	return nil
 }
 
+const locksRefused = "buckets with a default compliance lock refuse uploads here"
+
 // Warnings describes an unconfirmed jump and the next step, for the process's health.
 func (g *Guard) Warnings() []string {
 	o := g.observe()
+	if o.jump == 0 && o.inDoubt() {
+		return []string{fmt.Sprintf("the machines' clocks are %d days apart, so %s. Set the wrong clock", o.spread.Round(day)/day, locksRefused)}
+	}
 	if o.jump == 0 {
 		return nil
 	}
@@ -190,6 +299,8 @@ func (g *Guard) Warnings() []string {
 	}
 	if g.CheckNotBehind() != nil {
 		effect += ", and buckets with lifecycle rules or Object Lock refuse uploads here"
+	} else if o.inDoubt() {
+		effect += ", and " + locksRefused
 	}
 	resume := "confirm today's date: hangar worker set confirm-date YYYY-MM-DD"
 	if g.stateFile() == "" {

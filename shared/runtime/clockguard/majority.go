@@ -31,10 +31,11 @@ type vote struct {
 	jumped bool
 }
 
-// tally returns the latest time that the clocks of a majority of the voters have reached. A clock
-// that has jumped counts only if it agrees with one that has not, because nodes that share a host
-// or a time server jump together.
-func tally(votes map[object.NodeID]vote, voters int) (time.Time, error) {
+// tally returns the latest time that the clocks of a majority of the voters have reached, and the
+// distance from there to the earliest time that a majority has not passed. A clock that has jumped
+// counts only if it agrees with one that has not, because nodes that share a host or a time server
+// jump together.
+func tally(votes map[object.NodeID]vote, voters int) (reached time.Time, spread time.Duration, err error) {
 	var times []time.Time
 	for _, v := range votes {
 		for _, other := range votes {
@@ -47,12 +48,13 @@ func tally(votes map[object.NodeID]vote, voters int) (time.Time, error) {
 	quorum := voters/2 + 1
 	switch {
 	case len(votes) < quorum:
-		return time.Time{}, fault.New(fault.Unavailable, "cannot confirm the time: %d of %d nodes answer", len(votes), voters)
+		return time.Time{}, 0, fault.New(fault.Unavailable, "cannot confirm the time: %d of %d nodes answer", len(votes), voters)
 	case len(times) < quorum:
-		return time.Time{}, ErrPaused
+		return time.Time{}, 0, ErrPaused
 	}
 	slices.SortFunc(times, time.Time.Compare)
-	return times[len(times)-quorum], nil
+	reached = times[len(times)-quorum]
+	return reached, times[quorum-1].Sub(reached), nil
 }
 
 // poll holds a vote and stores its outcome. If too few nodes answer, the last outcome stays valid.
@@ -80,10 +82,10 @@ func (g *Guard) poll(ctx context.Context) error {
 			return err
 		}
 	}
-	t, err := tally(votes, len(ring.Nodes))
+	t, spread, err := tally(votes, len(ring.Nodes))
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if (g.jump - before.jump).Abs() > precision {
+	if (g.jump-before.jump).Abs() > precision || g.opts.Wall().Sub(own.now()).Abs() > precision {
 		return errChanged // this node's own vote is outdated
 	}
 	if errors.Is(err, ErrPaused) {
@@ -93,6 +95,7 @@ func (g *Guard) poll(ctx context.Context) error {
 		return err
 	}
 	g.majority, g.epoch = anchorAt(t), ring.Epoch
+	g.spread = spread
 	if g.jump != 0 && t.Sub(own.now()).Abs() <= maxSkew {
 		g.trusted, g.jump = own, 0 // the jump has corrected the clock
 	}
@@ -122,7 +125,9 @@ func (g *Guard) Confirm(ctx context.Context) (now time.Time, err error) {
 }
 
 // disagrees reports whether the wall clock lacks the confirmation of a majority.
-func (o observation) disagrees() bool { return o.majority.Sub(o.wall).Abs() > maxSkew }
+func (o observation) disagrees() bool {
+	return o.majority.Sub(o.wall).Abs() > maxSkew || o.inDoubt()
+}
 
 // Run keeps the confirmation and the state file current until ctx ends. It sends no messages while
 // the clock is steady and confirmed.
@@ -143,7 +148,7 @@ func (g *Guard) Run(ctx context.Context) error {
 			jumped, saved = now, time.Now()
 			g.Save()
 		}
-		patience.Doze(ctx, wait, nil)
+		patience.Doze(ctx, wait, g.stepped)
 	}
 	return nil
 }

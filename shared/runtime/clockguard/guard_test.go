@@ -75,6 +75,16 @@ func (m *machine) wantTrueTime() {
 	if got, err := m.Confirm(m.t.Context()); err != nil || !got.Equal(time.Now()) {
 		m.t.Errorf("confirmed %v, %v; want %v", got, err, time.Now())
 	}
+	if got, err := m.Certain(); err != nil || !got.Equal(time.Now()) {
+		m.t.Errorf("a lock starts at %v, %v; want %v", got, err, time.Now())
+	}
+}
+
+func (m *machine) wantNoLock() {
+	m.t.Helper()
+	if got, err := m.Certain(); !errors.Is(err, ErrInDoubt) {
+		m.t.Errorf("a lock starts at %v, %v; want ErrInDoubt", got, err)
+	}
 }
 
 func (m *machine) wantPaused() {
@@ -82,6 +92,7 @@ func (m *machine) wantPaused() {
 	if got, err := m.Confirm(m.t.Context()); !errors.Is(err, ErrPaused) || !m.Confirmed().IsZero() || len(m.Warnings()) != 1 {
 		m.t.Errorf("confirmed %v, %v with the warnings %q; want a pause", got, err, m.Warnings())
 	}
+	m.wantNoLock()
 }
 
 func TestJumpPausesUntilTheClockIsCorrected(t *testing.T) {
@@ -219,5 +230,89 @@ func TestVoteThatOverlapsRestoreDoesNotApproveAJump(t *testing.T) {
 		m.Guard = New(opts)
 		m.Confirm(t.Context())
 		m.wantPaused()
+	})
+}
+
+func TestCorrectionUndoesAClockThatWasAheadAtBoot(t *testing.T) {
+	for name, correct := range map[string]func(*machine){
+		"at once": func(m *machine) { m.offset = 0 },
+		"a week later": func(m *machine) {
+			time.Sleep(7 * day)
+			m.offset = 0
+		},
+		"while switched off": func(m *machine) { m.restart(day, 0) },
+		"after a second wrong boot": func(m *machine) {
+			m.restart(time.Hour, 120*day)
+			m.offset = 0
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMachines(t, 1, func(_ *testing.T, all []*machine) {
+				m := all[0]
+				m.restart(20*day, 0)
+				m.restart(time.Hour, 60*day)
+				correct(m)
+				m.wantTrueTime()
+
+				m.restart(time.Minute, 0)
+				m.wantTrueTime()
+			})
+		})
+	}
+}
+
+func TestClockSetBackAfterAHolidayIsAJump(t *testing.T) {
+	for _, offset := range []time.Duration{-30 * day, -70 * day} {
+		withMachines(t, 1, func(_ *testing.T, all []*machine) {
+			m := all[0]
+			m.restart(60*day, 0)
+			m.offset = offset
+			m.wantPaused()
+		})
+	}
+}
+
+func TestOnlyALongDowntimeDelaysScheduledDeletions(t *testing.T) {
+	withMachines(t, 1, func(t *testing.T, all []*machine) {
+		m := all[0]
+		for downtime, want := range map[time.Duration]time.Duration{2 * day: 0, 60 * day: settlePeriod} {
+			m.restart(downtime, 0)
+			if got := m.Settling(); got != want {
+				t.Errorf("delay after a downtime of %v: got %v, want %v", downtime, got, want)
+			}
+		}
+	})
+}
+
+func TestTwoClocksThatDisagreeStartNoLock(t *testing.T) {
+	withMachines(t, 2, func(t *testing.T, all []*machine) {
+		all[0].restart(0, 60*day)
+		all[0].wantNoLock()
+		for _, m := range all {
+			if got, err := m.Confirm(t.Context()); err != nil || !got.Equal(time.Now()) {
+				t.Errorf("confirmed %v, %v; want the earlier clock, %v", got, err, time.Now())
+			}
+			m.wantNoLock()
+		}
+
+		all[0].offset = 0
+		time.Sleep(2 * precision)
+		for _, m := range all {
+			m.wantTrueTime()
+		}
+	})
+}
+
+func TestCorrectionToTheConfirmedTimeNeedsNoVote(t *testing.T) {
+	withMachines(t, 3, func(t *testing.T, all []*machine) {
+		m := all[0]
+		m.offset = decade
+		m.Guard = New(m.opts) // a gateway has no stored state
+		m.wantTrueTime()
+
+		m.offset = 0
+		if got := m.Now(); !got.Equal(time.Now()) {
+			t.Errorf("data is dated %v, want %v", got, time.Now())
+		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"hangar.example/hangar.git/shared/disk/atomicfile"
@@ -22,6 +23,8 @@ type state struct {
 	Trusted time.Time `json:"trusted"`
 	// Ahead records a forward jump that the next start would otherwise take for downtime.
 	Ahead bool `json:"ahead,omitempty"`
+	// Advances is Guard.advances, in nanoseconds.
+	Advances []time.Duration `json:"advances,omitempty"`
 }
 
 // Restore compares the clock with the state stored in dir, and makes Save write there. Without a
@@ -42,6 +45,7 @@ func (g *Guard) Restore(dir string) {
 	}
 	g.mu.Lock()
 	g.file, g.trusted, g.majority, g.steadySince = file, anchorAt(s.Trusted), anchor{}, time.Now()
+	g.advances = s.Advances
 	if !s.Ahead {
 		g.downtime = maxDowntime
 	}
@@ -79,7 +83,11 @@ func (g *Guard) Save() {
 	g.saving.Lock()
 	defer g.saving.Unlock()
 	o := g.observe()
-	data, err := json.Marshal(state{stateFormat, o.trusted.UTC(), 0 < o.jump && o.jump <= maxDowntime})
+	g.mu.Lock()
+	advances := slices.Clone(g.advances)
+	g.mu.Unlock()
+
+	data, err := json.Marshal(state{stateFormat, o.trusted.UTC(), 0 < o.jump && o.jump <= maxDowntime, advances})
 	if err == nil {
 		err = errors.Join(atomicfile.RemoveLeftovers(file), atomicfile.Write(file, data))
 	}
