@@ -28,18 +28,16 @@ func (s *Service) restoreFromStorageNode(ctx context.Context, f *survey) (err er
 	if err != nil {
 		return err
 	}
-	for range fetchAttempts {
-		var rev catalog.Revision
-		if rev, err = s.restoreCopyOf(ctx, f, from); err == nil {
-			s.deps.Log.WarnContext(ctx, "NATS held an old control state: the latest one is restored from the copy of a storage node",
-				"node", from.ID.String(), "service", from.Service, "revision", rev)
-			return s.deps.Mirror.WaitRevision(ctx, rev)
-		}
-		if patience.Sleep(ctx, recoveryPollInterval) != nil {
-			break
-		}
+
+	retry := patience.Retry{Delay: recoveryPollInterval, Attempts: fetchAttempts}
+	rev, err := patience.RetryValue(ctx, retry, func() (catalog.Revision, error) { return s.restoreCopyOf(ctx, f, from) })
+	if err != nil {
+		return err
 	}
-	return err
+
+	s.deps.Log.WarnContext(ctx, "NATS held an old control state: the latest one is restored from the copy of a storage node",
+		"node", from.ID.String(), "service", from.Service, "revision", rev)
+	return s.deps.Mirror.WaitRevision(ctx, rev)
 }
 
 // bestSource returns a storage node that has seen the highest control state revision, if that

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,30 +79,28 @@ func (s *server) applyAtStart(ctx context.Context, adm *admin.Service) error {
 // applyWhenAvailable applies the file, and retries while the control state is unavailable, as
 // happens while the state moves between machines.
 func (s *server) applyWhenAvailable(ctx context.Context, api *adminclient.Client, scope apply.Scope) (apply.Result, error) {
-	for {
-		result, err := s.c.Apply.run(ctx, api, s.c.Out, scope)
-		if e, ok := errors.AsType[*adminclient.Error](err); !ok || !e.Unreachable() {
-			return result, err
-		}
+	retry := patience.Retry{Delay: firstApplyRetry, If: adminclient.IsUnreachable, Notify: func(err error, _ time.Duration) {
 		s.t.Logger.WarnContext(ctx, "the file cannot be applied yet; trying again", "error", err)
-		if err := patience.Sleep(ctx, firstApplyRetry); err != nil {
-			return result, err
-		}
-	}
+	}}
+	result, err := patience.RetryValue(ctx, retry, func() (apply.Result, error) { return s.c.Apply.run(ctx, api, s.c.Out, scope) })
+	return result, cmp.Or(ctx.Err(), err)
 }
 
 // retryTargets sets up the replication targets that failed at startup. A target that is down must
 // not keep this server from serving.
 func (s *server) retryTargets(ctx context.Context, api *adminclient.Client) error {
-	for backoff := patience.NewBackoff(firstApplyRetry, longestApplyRetry); ; {
-		if err := backoff.Sleep(ctx); err != nil {
-			return err
-		}
+	if err := patience.Sleep(ctx, firstApplyRetry); err != nil {
+		return err
+	}
+
+	err := patience.Retry{Delay: 2 * firstApplyRetry, MaxDelay: longestApplyRetry}.Do(ctx, func() error {
 		result, err := s.c.Apply.run(ctx, api, s.c.Out, apply.OnlyReplication)
 		if err == nil && !result.TargetsFailed {
 			s.t.Health.Warn("apply", func() []string { return nil })
 			return nil
 		}
 		s.t.Logger.WarnContext(ctx, "a replication target cannot be set up yet; trying again", "failures", result.Failures, "error", err)
-	}
+		return cmp.Or(err, errors.New("a replication target has failed"))
+	})
+	return cmp.Or(ctx.Err(), err)
 }

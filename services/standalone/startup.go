@@ -106,12 +106,9 @@ func (s *server) servePartitioned(storage, management func() error, finish func(
 // The control state moves to three hosts when a third machine starts serving, which may happen
 // during this machine's startup.
 func (s *server) retryUnavailable(ctx context.Context, step func() error) error {
-	for {
-		err := step()
-		if !s.member.InCluster() || !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Indeterminate) || patience.Sleep(ctx, time.Second) != nil {
-			return err
-		}
-	}
+	return patience.Retry{Delay: time.Second, If: func(err error) bool {
+		return s.member.InCluster() && (fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Indeterminate))
+	}}.Do(ctx, step)
 }
 
 // replaces reports whether the node in dir is about to take the place of its predecessor in a ring.

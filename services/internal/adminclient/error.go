@@ -43,6 +43,12 @@ func (e *Error) Refused() bool {
 // Missing says that what the operation is about does not exist.
 func (e *Error) Missing() bool { return e.Status == http.StatusNotFound }
 
+// IsUnreachable reports whether err is an Error that is Unreachable.
+func IsUnreachable(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Unreachable()
+}
+
 // HasStatus reports whether err is an *Error with one of the given HTTP statuses.
 func HasStatus(err error, statuses ...int) bool {
 	e, ok := errors.AsType[*Error](err)

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -43,19 +44,18 @@ func call[Out any](ctx context.Context, s Store, op adminclient.Op[Out]) (out Ou
 
 func (s Store) retry(ctx context.Context, do func() error) error {
 	began := time.Now()
-	for backoff := patience.NewBackoff(100*time.Millisecond, 5*time.Second); ; {
-		err := do()
-		e, ok := errors.AsType[*adminclient.Error](err)
-		if !ok || !e.Unreachable() || time.Since(began) > callTimeout {
-			return err
-		}
-		if s.Waiting != nil && time.Since(began) > time.Second {
-			s.Waiting("Waiting for the store: " + err.Error())
-		}
-		if err := backoff.Sleep(ctx); err != nil {
-			return err
-		}
+	err := patience.Retry{
+		Delay: 100 * time.Millisecond, MaxDelay: 5 * time.Second, Within: callTimeout, If: adminclient.IsUnreachable,
+		Notify: func(err error, _ time.Duration) {
+			if s.Waiting != nil && time.Since(began) > time.Second {
+				s.Waiting("Waiting for the store: " + err.Error())
+			}
+		},
+	}.Do(ctx, do)
+	if adminclient.IsUnreachable(err) {
+		return cmp.Or(ctx.Err(), err)
 	}
+	return err
 }
 
 // Positions in the control state, whose records are sorted by key.

@@ -117,17 +117,11 @@ func streamConfig(replicas int) jetstream.StreamConfig {
 // attempts calls f with a short deadline until it succeeds, fails for good or
 // ctx ends: requests to a JetStream without a leader are never answered.
 func attempts(ctx context.Context, f func(ctx context.Context) error) error {
-	for {
+	return patience.Retry{Delay: 50 * time.Millisecond, Jitter: true, If: transient}.Do(ctx, func() error {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
-		err := f(attempt)
-		cancel()
-		if err == nil || ctx.Err() != nil || !transient(err) {
-			return err
-		}
-		if err := patience.SleepAbout(ctx, 50*time.Millisecond); err != nil {
-			return err
-		}
-	}
+		defer cancel()
+		return f(attempt)
+	})
 }
 
 // boundedAttempts is attempts, limited to operationTimeout if ctx has no deadline.

@@ -1,6 +1,7 @@
 package atomicfile
 
 import (
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/disk/osfile"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // lockTimeout bounds the wait for another process that is creating a file in the same directory.
@@ -58,14 +60,12 @@ func renameLocked(from, to string) error {
 		return err
 	}
 	defer lock.Close()
-	for began := time.Now(); ; time.Sleep(time.Millisecond) {
-		switch err := osfile.TryLock(lock); {
-		case err == nil:
-			return renameIfAbsent(from, to)
-		case !errors.Is(err, osfile.ErrLocked) || time.Since(began) > lockTimeout:
-			return &fs.PathError{Op: "lock", Path: filepath.Dir(to), Err: err}
-		}
+
+	retry := patience.Retry{Delay: time.Millisecond, Within: lockTimeout, If: func(err error) bool { return errors.Is(err, osfile.ErrLocked) }}
+	if err := retry.Do(context.Background(), func() error { return osfile.TryLock(lock) }); err != nil {
+		return &fs.PathError{Op: "lock", Path: filepath.Dir(to), Err: err}
 	}
+	return renameIfAbsent(from, to)
 }
 
 func renameIfAbsent(from, to string) error {

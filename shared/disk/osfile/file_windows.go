@@ -1,6 +1,7 @@
 package osfile
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -18,16 +19,11 @@ import (
 const busyTimeout = 2 * time.Second
 
 func retryWhileBusy(operation func() error) error {
-	deadline := time.Now().Add(busyTimeout)
-	retry := patience.NewBackoff(time.Millisecond, 50*time.Millisecond)
-	for {
-		err := operation()
-		busy := errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_ACCESS_DENIED)
-		if !busy || time.Now().After(deadline) {
-			return err
-		}
-		time.Sleep(retry.Next())
+	busy := func(err error) bool {
+		return errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_ACCESS_DENIED)
 	}
+	retry := patience.Retry{Delay: time.Millisecond, MaxDelay: 50 * time.Millisecond, Within: busyTimeout, If: busy}
+	return retry.Do(context.Background(), operation)
 }
 
 // open differs from os.OpenFile by setting FILE_SHARE_DELETE, which lets other processes rename and

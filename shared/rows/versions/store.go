@@ -10,6 +10,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // Store reads and changes the versions of objects. It is safe for concurrent use.
@@ -92,12 +93,8 @@ func missing(at Location, what string) error {
 // retryIfMissing calls f again, up to five times in all, while it fails with errRowMissing. f must
 // begin by reading the object's row.
 func retryIfMissing[T any](f func() (T, error)) (got T, err error) {
-	for range 5 {
-		if got, err = f(); !errors.Is(err, errRowMissing) {
-			break
-		}
-	}
-	return got, err
+	retry := patience.Retry{Attempts: 5, If: func(err error) bool { return errors.Is(err, errRowMissing) }}
+	return patience.RetryValue(context.Background(), retry, f) // there is no pause to cancel
 }
 
 // Tidy deletes the rows that a change has made obsolete. A failure is harmless, because obsolete

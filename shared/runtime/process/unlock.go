@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -50,13 +51,17 @@ func Unlock(ctx context.Context, g *lifecycle.Group, m *control.Mirror, c keyser
 		return ids, nil
 	}
 	g.Go("key service", func(ctx context.Context) error {
-		for retry := patience.NewBackoff(firstUnlockWait, longestUnlockWait); retry.Sleep(ctx) == nil; {
-			if unwrap(ctx) {
-				log.InfoContext(ctx, "the key service has unwrapped all root keys")
-				<-ctx.Done()
+		patience.Doze(ctx, firstUnlockWait, nil)
+		err := patience.Retry{Delay: 2 * firstUnlockWait, MaxDelay: longestUnlockWait}.Do(ctx, func() error {
+			if ctx.Err() != nil || !unwrap(ctx) {
+				return errors.New("a root key is missing")
 			}
+			return nil
+		})
+		if err == nil {
+			log.InfoContext(ctx, "the key service has unwrapped all root keys")
 		}
-		return nil
+		return ctx.Err()
 	})
 	return ids, nil
 }

@@ -16,20 +16,12 @@ import (
 // time. It waits at least as long as the store's Retry-After asks, and announces each wait to the
 // callback. Errors that need an operator, such as a full store, are returned at once.
 func Outlast(ctx context.Context, outage time.Duration, waiting func(err error, pause time.Duration), request func() error) error {
-	end := time.Now().Add(outage)
-	for backoff := patience.NewBackoff(time.Second, 30*time.Second); ; {
-		err := request()
-		if !Transient(err) || asError(err).needsOperator() || ctx.Err() != nil {
-			return err
-		}
-		pause := max(backoff.Next(), asError(err).retryAfter)
-		if pause > time.Until(end) {
-			return err
-		}
-		if waiting(err, pause); patience.Sleep(ctx, pause) != nil {
-			return err
-		}
-	}
+	return patience.Retry{
+		Delay: time.Second, MaxDelay: 30 * time.Second, Within: max(outage, time.Nanosecond),
+		If:         func(err error) bool { return Transient(err) && !asError(err).needsOperator() },
+		RetryAfter: func(err error) time.Duration { return asError(err).retryAfter },
+		Notify:     waiting,
+	}.Do(ctx, request)
 }
 
 // needsOperator reports whether the store is full, or its address or certificate is wrong.

@@ -242,16 +242,11 @@ func (b *Bucket) write(ctx context.Context, r *request, root string, value any, 
 // retry runs the callback. If Address.Retry is set, transient errors are retried, for up to three
 // attempts in total. A Retry-After of up to a minute is honoured. See also Outlast.
 func (b *Bucket) retry(ctx context.Context, attempt func() error) error {
-	const attempts = 3
-	for n := 1; ; n++ {
-		err := attempt()
-		if !b.at.Retry || n == attempts || !Transient(err) {
-			return err
-		}
-		if patience.Sleep(ctx, min(asError(err).retryAfter, time.Minute)) != nil || patience.SleepAbout(ctx, time.Duration(n)*time.Second) != nil {
-			return err
-		}
-	}
+	return patience.Retry{
+		Delay: time.Second, MaxDelay: 2 * time.Second, Jitter: true, Attempts: 3,
+		If:         func(err error) bool { return b.at.Retry && Transient(err) },
+		RetryAfter: func(err error) time.Duration { return min(asError(err).retryAfter, time.Minute) },
+	}.Do(ctx, attempt)
 }
 
 // watched is a reader that records the time of its last read, to detect a stalled transfer.

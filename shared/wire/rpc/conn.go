@@ -215,18 +215,10 @@ func place(o Options) string {
 
 // dial retries what may pass: a server that is not there yet.
 func dial(ctx context.Context, url string, opts []nats.Option) (*nats.Conn, error) {
-	for {
-		nc, err := nats.Connect(url, opts...)
-		if err == nil {
-			return nc, nil
-		}
-		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired) {
-			return nil, err
-		}
-		if patience.Sleep(ctx, 200*time.Millisecond) != nil {
-			return nil, err
-		}
-	}
+	retry := patience.Retry{Delay: 200 * time.Millisecond, If: func(err error) bool {
+		return !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, nats.ErrAuthExpired)
+	}}
+	return patience.RetryValue(ctx, retry, func() (*nats.Conn, error) { return nats.Connect(url, opts...) })
 }
 
 func (c *Conn) natsOptions(o Options, h *home) []nats.Option {

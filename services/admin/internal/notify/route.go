@@ -125,15 +125,20 @@ func (c *routeWorker) routeDeleted(ctx context.Context) bool {
 
 // resume starts workers for the recorded routes, which an earlier process may have left unfinished.
 func (s *Sender) resume(ctx context.Context, working *sync.WaitGroup) {
-	noted, err := Noted(ctx, s.o.Rows)
-	for retry := patience.NewBackoff(firstPause, longestPause); err != nil && retry.Sleep(ctx) == nil; {
-		noted, err = Noted(ctx, s.o.Rows)
-	}
-	for r := range noted {
-		if s.o.Targets[r.Target] != nil {
-			s.start(ctx, working, r)
+	// The retries end only with success or with ctx.
+	_ = patience.Retry{Delay: firstPause, MaxDelay: longestPause}.Do(ctx, func() error {
+		noted, err := Noted(ctx, s.o.Rows)
+		if err != nil {
+			return err
 		}
-	}
+
+		for r := range noted {
+			if s.o.Targets[r.Target] != nil {
+				s.start(ctx, working, r)
+			}
+		}
+		return nil
+	})
 }
 
 // dropPages is the number of outbox pages after which a call of Drop returns, provided that it has

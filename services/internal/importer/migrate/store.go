@@ -29,10 +29,5 @@ func transient(err error) bool { return remote.Transient(err) || errors.Is(err, 
 
 // retry calls f up to three times while it fails with a transient error.
 func retry[T any](ctx context.Context, f func() (T, error)) (v T, err error) {
-	const attempts = 3
-	for n, backoff := 1, patience.NewBackoff(2*time.Second, 4*time.Second); ; n++ {
-		if v, err = f(); err == nil || n == attempts || !transient(err) || ctx.Err() != nil || backoff.Sleep(ctx) != nil {
-			return v, err
-		}
-	}
+	return patience.RetryValue(ctx, patience.Retry{Delay: 2 * time.Second, MaxDelay: 4 * time.Second, Attempts: 3, If: transient}, f)
 }

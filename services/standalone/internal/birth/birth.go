@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // nominalCapacity of every node: where all are alike only the ratios matter.
@@ -98,23 +99,13 @@ func Make(ctx context.Context, c Cluster) (made Made, err error) {
 // Poll tries f every 50 ms until it succeeds or ctx ends; the error is f's
 // last one from before the end.
 func Poll(ctx context.Context, f func() error) error {
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	var why error
-	for {
-		err := f()
-		if err == nil {
-			return nil
-		}
-		if why == nil || ctx.Err() == nil {
+	return patience.Retry{Delay: 50 * time.Millisecond}.Do(ctx, func() error {
+		if err := f(); err == nil || why == nil || ctx.Err() == nil {
 			why = err
 		}
-		select {
-		case <-ctx.Done():
-			return why
-		case <-tick.C:
-		}
-	}
+		return why
+	})
 }
 
 // diskOf is the size of the disk that a node keeps its data on; 0: not known yet.

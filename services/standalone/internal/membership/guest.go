@@ -1,9 +1,11 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"hangar.example/hangar.git/services/standalone/internal/membership/joinserver"
 	"hangar.example/hangar.git/services/standalone/internal/membership/machines"
@@ -45,21 +47,18 @@ func StartGuest(g *lifecycle.Group, o Options) (*Guest, error) {
 // retry repeats a startup step until the step succeeds, and notifies the operator of the first
 // failure.
 func (s *Guest) retry(ctx context.Context, waiting string, step func() error) error {
-	for said := false; ; said = true {
-		err := step()
-		if err == nil || ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err := s.net.ErrIfRemoved(); err != nil {
-			return err
-		}
-		if !said {
-			fmt.Fprintf(s.o.Out, "%s: %v\n", waiting, err)
-		}
-		if err := patience.Sleep(ctx, retryPause); err != nil {
-			return err
-		}
+	var said sync.Once
+	err := patience.Retry{
+		Delay: retryPause,
+		If:    func(error) bool { return s.net.ErrIfRemoved() == nil },
+		Notify: func(err error, _ time.Duration) {
+			said.Do(func() { fmt.Fprintf(s.o.Out, "%s: %v\n", waiting, err) })
+		},
+	}.Do(ctx, step)
+	if err == nil {
+		return ctx.Err()
 	}
+	return cmp.Or(ctx.Err(), s.net.ErrIfRemoved(), err)
 }
 
 // Zone returns the zone of the machine's services.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -83,33 +84,36 @@ func (m *Member) Start(g *lifecycle.Group) (s Startup, err error) {
 
 // awaitProbe returns once the control state is reachable. Other machines may have to start first.
 func (m *Member) awaitProbe(ctx context.Context) error {
-	for {
-		probe, cancel := context.WithTimeout(ctx, probeTimeout)
-		err := m.host.Probe(probe)
-		cancel()
-		if err == nil || ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err := m.net.Err(); err != nil {
-			return err
-		}
-		m.saidWaiting.Do(func() {
-			cluster, _ := m.net.Cluster()
-			fmt.Fprintf(m.o.Out, "Waiting for buckets, keys and layout, which are hosted on %s. hangar status shows which machines are offline.\n", strings.Join(cluster.HostNames, ", "))
-		})
-		if err := patience.Sleep(ctx, retryPause); err != nil {
-			return err
-		}
+	sayWaiting := func() {
+		cluster, _ := m.net.Cluster()
+		fmt.Fprintf(m.o.Out, "Waiting for buckets, keys and layout, which are hosted on %s. hangar status shows which machines are offline.\n", strings.Join(cluster.HostNames, ", "))
 	}
+	retry := patience.Retry{
+		Delay:  retryPause,
+		If:     func(error) bool { return m.net.Err() == nil },
+		Notify: func(error, time.Duration) { m.saidWaiting.Do(sayWaiting) },
+	}
+
+	err := retry.Do(ctx, func() error {
+		probe, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		return m.host.Probe(probe)
+	})
+	if err == nil {
+		return ctx.Err()
+	}
+	return cmp.Or(ctx.Err(), m.net.Err(), err)
 }
 
 // AwaitControl returns once the control state is reachable and the in-memory mirror is up to date.
 func (m *Member) AwaitControl(ctx context.Context) error {
-	err := m.awaitProbe(ctx)
-	for err == nil && m.local.Mirror.Fresh(ctx) != nil { // NATS may hold a wrong control state until a restore has finished
-		err = patience.Sleep(ctx, retryPause)
+	if err := m.awaitProbe(ctx); err != nil {
+		return err
 	}
-	return err
+
+	// NATS may hold a wrong control state until a restore has finished.
+	err := patience.Retry{Delay: retryPause}.Do(ctx, func() error { return m.local.Mirror.Fresh(ctx) })
+	return cmp.Or(ctx.Err(), err)
 }
 
 // AwaitCluster returns once the mirrored control state is that of the cluster that this machine has

@@ -193,16 +193,12 @@ func (w *write) sendFetchNotices(ctx context.Context) {
 	if err != nil || !w.holdForStragglers() {
 		present = nil
 	}
+	retry := patience.Retry{Delay: minRetry, Jitter: true, Attempts: fetchNoticeTries, If: func(err error) bool { return fault.Is(err, fault.Indeterminate) }}
 	errs := make([]error, len(present))
 	var wg sync.WaitGroup
 	for i, node := range present {
 		wg.Go(func() {
-			for range fetchNoticeTries {
-				errs[i] = c.sendFetchNotice(ctx, node, head)
-				if !fault.Is(errs[i], fault.Indeterminate) || patience.SleepAbout(ctx, minRetry) != nil {
-					return
-				}
-			}
+			errs[i] = retry.Do(ctx, func() error { return c.sendFetchNotice(ctx, node, head) })
 		})
 	}
 	wg.Wait()

@@ -181,11 +181,10 @@ func (u *upload) commitAt(ctx context.Context, node object.NodeID, blocks []*sta
 		return nil, err
 	}
 	to, m := c.bulk(opReference, node), rpc.Message{Head: head}
-	answer, err := c.caller.Call(ctx, to, m)
-	retry := patience.NewBackoff(minRetry, maxRetry)
-	for (fault.Is(err, fault.Indeterminate) || fault.Is(err, fault.Overloaded)) && patience.SleepAbout(ctx, retry.Next()) == nil {
-		answer, err = c.caller.Call(ctx, to, m)
-	}
+	retry := patience.Retry{Delay: minRetry, MaxDelay: maxRetry, Jitter: true, If: func(err error) bool {
+		return fault.Is(err, fault.Indeterminate) || fault.Is(err, fault.Overloaded)
+	}}
+	answer, err := patience.RetryValue(ctx, retry, func() (rpc.Message, error) { return c.caller.Call(ctx, to, m) })
 	missing, err := missingFromWire(answer, err)
 	if err != nil || len(missing) > 0 {
 		c.reportMissed([]object.NodeID{node})

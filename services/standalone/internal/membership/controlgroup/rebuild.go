@@ -206,12 +206,13 @@ func (h *Host) RecoverQuorum(ctx context.Context, known *control.Mirror) error {
 		_, err := store.RestoreKnown(ctx, known)
 		return err
 	})
+	if err != nil {
+		return err
+	}
+
 	// The next change of the control state would be refused until the mirror has reconnected and read
 	// the new stream.
-	for err == nil && known.Fresh(ctx) != nil {
-		err = patience.Sleep(ctx, retryInterval)
-	}
-	return err
+	return patience.Retry{Delay: retryInterval}.Do(ctx, func() error { return known.Fresh(ctx) })
 }
 
 // replaceGroup replaces a control group by a single new NATS server on this machine. The callback

@@ -155,12 +155,11 @@ func (r *router) listenAndForward(ctx context.Context, to machines.ID, relayed b
 	if relayed {
 		name += relaySuffix
 	}
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
-	for neterr.IsAddrInUse(err) { // another Hangar process on this operating system forwards the address
-		if patience.Sleep(ctx, firstProbeDelay) != nil {
-			return nil //nolint:nilerr // the router has stopped
-		}
-		l, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	// Another Hangar process on this operating system may be forwarding the address.
+	retry := patience.Retry{Delay: firstProbeDelay, If: neterr.IsAddrInUse}
+	l, err := patience.RetryValue(ctx, retry, func() (net.Listener, error) { return new(net.ListenConfig).Listen(ctx, "tcp", addr) })
+	if neterr.IsAddrInUse(err) {
+		return nil // the router has stopped
 	}
 	if err != nil {
 		return err

@@ -119,33 +119,38 @@ func (s *state) rejoin(dir string, by ID, p Part) error {
 // requestJoin sends the join request until the inviter answers, ctx ends or the invitation has
 // expired.
 func (n *Network) requestJoin(ctx context.Context, l Line, a joinRequest, notify func(string)) (*joinResponse, error) {
+	oneLine := func(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 	last := ""
-	for began := time.Now(); ; {
+	retry := patience.Retry{
+		Delay: joinRetryInterval, Within: invitationLifetime,
+		If: func(err error) bool { return !errors.As(err, new(refusal)) },
+		Notify: func(err error, _ time.Duration) {
+			if why := oneLine(err); why != last {
+				notify("Cannot reach the inviting machine yet: " + why + ". Trying again.")
+				last = why
+			}
+		},
+	}
+
+	r, err := patience.RetryValue(ctx, retry, func() (reply, error) {
 		c, _, err := n.dialAddrs(ctx, l.By, l.Addrs)
-		var r reply
-		if err == nil {
-			r, err = sendHello(ctx, c, hello{Join: &a})
+		if err != nil {
+			return reply{}, err
 		}
+		r, err := sendHello(ctx, c, hello{Join: &a})
 		if err == nil {
 			c.Close()
-			if r.Joined == nil {
-				return nil, errors.New("unexpected response from the inviting machine: do both run the same version of Hangar?")
-			}
-			return r.Joined, nil
 		}
-		if no, ok := errors.AsType[refusal](err); ok {
-			return nil, no
-		}
-		why := strings.ReplaceAll(err.Error(), "\n", "; ")
-		if ctx.Err() != nil || time.Since(began) > invitationLifetime {
-			return nil, fmt.Errorf("cannot reach the inviting machine: %s", why)
-		}
-		if why != last {
-			notify("Cannot reach the inviting machine yet: " + why + ". Trying again.")
-			last = why
-		}
-		if err := patience.Sleep(ctx, joinRetryInterval); err != nil {
-			return nil, fmt.Errorf("cannot reach the inviting machine: %s", why)
-		}
+		return r, err
+	})
+	if no, ok := errors.AsType[refusal](err); ok {
+		return nil, no
 	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot reach the inviting machine: %s", oneLine(err))
+	}
+	if r.Joined == nil {
+		return nil, errors.New("unexpected response from the inviting machine: do both run the same version of Hangar?")
+	}
+	return r.Joined, nil
 }
