@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"hangar.example/hangar.git/internal/eta"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -96,37 +97,23 @@ func (d *Driver) fromDriver(ctx context.Context, v *control.View) *Status {
 
 // pace estimates how long a change will take from what was done lately.
 type pace struct {
-	began       time.Time // the epoch, as far as this driver knows
-	from, later mark
+	began time.Time // the epoch, as far as this driver knows
+	rate  eta.Estimator
 }
-
-// mark is how much was done at a time.
-type mark struct {
-	at   time.Time
-	done float64
-}
-
-// window is over how long a pace is measured, at least; twice that at most.
-const window = 30 * time.Second
 
 // estimate returns the seconds left, nil when nobody can tell.
 func (p *pace) estimate(now time.Time, plan Plan, seen *Seen) *int64 {
-	done, total := float64(plan.Done), float64(plan.Total)
+	done, total := int64(plan.Done), int64(plan.Total)
 	if m := seen.moved(); m.BytesTotal > 0 {
-		done, total = float64(m.Bytes), float64(m.BytesTotal)
+		done, total = m.Bytes, m.BytesTotal
 	} else if m.ItemsTotal > 0 {
-		done, total = float64(m.Items), float64(m.ItemsTotal)
+		done, total = m.Items, m.ItemsTotal
 	}
-	if p.from.at.IsZero() || done < p.from.done {
-		p.from, p.later = mark{now, done}, mark{now, done}
-	}
-	if now.Sub(p.later.at) >= window {
-		p.from, p.later = p.later, mark{now, done}
-	}
-	took, did := now.Sub(p.from.at), done-p.from.done
-	if took < time.Second || did <= 0 {
+
+	p.rate.Record(now, done)
+	left, known := p.rate.Left(total - done)
+	if !known {
 		return nil
 	}
-	left := max(total-done, 0) / did * took.Seconds()
-	return new(int64(left + 0.5))
+	return new(int64(left.Round(time.Second) / time.Second))
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/eta"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
@@ -112,13 +113,16 @@ func (m *importer) setQuota(c *command.CLI, cmd *cobra.Command, name string, siz
 // estimate returns a function that formats the progress and the remaining time of a copy, given the
 // total size in bytes. The text is empty if the total size is unknown (0).
 func estimate(total int64, began time.Time) func(migrate.Copied) string {
+	var rate eta.Estimator
+	rate.Record(began, 0)
 	return func(b migrate.Copied) string {
 		done := b.SameBytes + b.Sent
-		if total == 0 || b.Sent == 0 || done >= total {
+		rate.Record(time.Now(), b.Sent)
+		rest, known := rate.Left(total - done)
+		if !known || done >= total {
 			return ""
 		}
 		const percent = 100
-		rest := time.Duration(float64(time.Since(began)) * float64(total-done) / float64(b.Sent))
 		return fmt.Sprintf("; %d %% of %s, about %s left", done*percent/total, terminal.Bytes(total), roundEstimate(rest))
 	}
 }
