@@ -102,8 +102,6 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if id.Node.Seals, err = process.Unlock(ctx, g, p.Mirror, c.Admin.Seal, p.Telemetry.Logger); err != nil {
 			return err
 		}
-		open, cancel := context.WithTimeout(ctx, openTimeout)
-		defer cancel()
 		rings := process.Rings{Mirror: p.Mirror}
 		clock := register.NewClock(register.NewNode(), p.Now)
 		writer, err := c.Control.connect(g, p, c.Process.NATS)
@@ -116,7 +114,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		}
 		g.Defer("block client", func(context.Context) error { content.Close(); return nil })
 		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone), Zones: p.Zones()})
-		s, err := New(open, c.Admin, Deps{
+		s, err := c.open(ctx, p, Deps{
 			Conn: p.Conn, Control: writer, Dir: c.DataDir, Mirror: p.Mirror, Registry: p.Telemetry.Registry, Log: p.Telemetry.Logger, Now: p.Now, Clock: p.Clock,
 			Blocks: content, Warn: p.Telemetry.Health.Warn,
 			Rows:     rows,
@@ -126,19 +124,32 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		if err != nil {
 			return err
 		}
-		if err := s.Recall(open, c.Birth.ReplicationFactor); err != nil {
-			return err
-		}
-		if _, err := s.Bootstrap(open, BootstrapInput{
-			Region: c.Birth.Region, ReplicationFactor: c.Birth.ReplicationFactor, PartitionBits: c.Birth.PartitionBits,
-			Consistency: c.Birth.Consistency, LeaveKeys: true,
-		}); err != nil {
-			return err
-		}
 		if err := process.Serve(g, "admin", s.Run, s.Ready()); err != nil {
 			return err
 		}
 		id.Node.AdminAddr, id.Node.Targets, id.Node.Alerts = s.Addr().String(), s.Targets(), s.Alerts()
 		return p.Announce(g, id)
 	})
+}
+
+// open creates the service, and recovers or creates the control state. It starts over if NATS is
+// lost meanwhile.
+func (c *ProcessConfig) open(ctx context.Context, p *process.Process, deps Deps) (s *Service, err error) {
+	err = p.WhileConnected(ctx, openTimeout, func(ctx context.Context) (err error) {
+		if s == nil {
+			if s, err = New(ctx, c.Admin, deps); err != nil {
+				return err
+			}
+		}
+
+		if err := s.Recall(ctx, c.Birth.ReplicationFactor); err != nil {
+			return err
+		}
+		_, err = s.Bootstrap(ctx, BootstrapInput{
+			Region: c.Birth.Region, ReplicationFactor: c.Birth.ReplicationFactor, PartitionBits: c.Birth.PartitionBits,
+			Consistency: c.Birth.Consistency, LeaveKeys: true,
+		})
+		return err
+	})
+	return s, err
 }

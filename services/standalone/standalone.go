@@ -342,7 +342,7 @@ func (s *server) connOptions(name string, node object.NodeID) rpc.Options {
 
 // connect opens a connection that is closed when g stops.
 func connect(g *lifecycle.Group, o rpc.Options) (*rpc.Conn, error) {
-	conn, err := rpc.Connect(g.Context(), o)
+	conn, err := process.Dial(g.Context(), o)
 	if err == nil {
 		g.Defer(o.Name+" connection", func(ctx context.Context) error { defer conn.Close(); return conn.Drain(ctx) })
 	}

@@ -70,8 +70,8 @@ func (n NATS) Options() rpc.Options {
 // state.
 const ControlCopy = "control.export"
 
-// connectTimeout bounds how long a starting process waits for the broker and
-// for the control state.
+// connectTimeout bounds how long a starting process waits for the control state
+// while it is connected to NATS.
 const connectTimeout = time.Minute
 
 // Process is what Start made. It lives as long as its group.
@@ -167,6 +167,7 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 	WarnOfDates(t.Health, now, id.DataDir)
 	metrics := NewMetrics(t.Registry)
 	p := &Process{Telemetry: t, Now: now, metrics: metrics, id: id, ready: c.Ready}
+	t.Health.Register("nats", func(context.Context) error { return errors.New("cannot reach NATS yet; still trying") })
 	conn, err := p.Connect(g, c.NATS)
 	if err != nil {
 		return nil, err
@@ -205,12 +206,10 @@ func Start(g *lifecycle.Group, c Config, id Identity) (*Process, error) {
 // Connect makes a connection that belongs to g. A process has one of its own
 // already; this is for one that needs further rights.
 func (p *Process) Connect(g *lifecycle.Group, n NATS) (*rpc.Conn, error) {
-	ctx, cancel := context.WithTimeout(g.Context(), connectTimeout)
-	defer cancel()
 	o := n.Options()
 	o.Name, o.Node, o.Buffers = "hangar "+p.id.Node.Service, p.id.Node.ID, p.id.Buffers
 	o.Tracer, o.ObserveContext, o.Logger = p.Telemetry.Tracers, p.metrics.ObserveContext, p.Telemetry.Logger
-	conn, err := rpc.Connect(ctx, o)
+	conn, err := Dial(g.Context(), o)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -86,6 +87,40 @@ func TestStartupSurvivesLossOfNATS(t *testing.T) {
 		}
 		if nodes, _, err := nodeapi.List(ctx, other.NATS(), knownSilence); len(nodes) != 1 {
 			t.Errorf("listed after the outage: %v, %v", nodes, err)
+		}
+	})
+}
+
+func TestDialOutlastsAnOutageAndSaysSo(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		var log strings.Builder
+		link := &unreliableLink{server: rpctest.NATS(t).InProcess(), back: time.Now().Add(5 * time.Minute)}
+		conn, err := Dial(t.Context(), rpc.Options{InProcess: link, Node: object.NewNodeID(), Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		if err != nil {
+			t.Fatalf("got %v, want a connection after the outage", err)
+		}
+		conn.Close()
+
+		synctest.Wait()
+		if got := strings.Count(log.String(), "still trying"); got != 10 {
+			t.Errorf("got %d warnings in five minutes, want 10", got)
+		}
+	})
+}
+
+func TestDialEndsAtShutdownOrWithWrongSettings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, shutDown := context.WithCancel(t.Context())
+		time.AfterFunc(5*time.Minute, shutDown)
+		o := rpc.Options{InProcess: &unreliableLink{back: time.Now().Add(time.Hour)}, Logger: slog.New(slog.DiscardHandler)}
+
+		wrong := o
+		wrong.TLSCA = t.TempDir() + "/missing.crt"
+		if _, err := Dial(ctx, wrong); !misconfigured(err) || ctx.Err() != nil {
+			t.Errorf("with a missing CA file: got %v, want that error before the shutdown", err)
+		}
+		if _, err := Dial(ctx, o); !errors.Is(err, context.Canceled) {
+			t.Errorf("at shutdown: got %v, want context.Canceled", err)
 		}
 	})
 }
