@@ -68,8 +68,11 @@ type WorkerInfo struct {
 	QueueLength       *int64       `json:"queueLength"`
 	PersistentErrors  *int64       `json:"persistentErrors"`
 	Freeform          []string     `json:"freeform"`
-	// NextRun extends Garage's API.
-	NextRun *time.Time `json:"nextRun,omitempty" jsonschema:"the next scheduled run"`
+	// NextRun and the fields below extend Garage's API.
+	NextRun       *time.Time `json:"nextRun,omitempty" jsonschema:"the next scheduled run"`
+	PeriodSecs    float64    `json:"periodSecs,omitempty" jsonschema:"the regular time between runs"`
+	LastProgress  *time.Time `json:"lastProgress,omitempty" jsonschema:"when the worker last finished a step, or else was started"`
+	LastCompleted *time.Time `json:"lastCompleted,omitempty" jsonschema:"the end of the last successful run"`
 }
 
 // WhichWorkers is the body of ListWorkers.

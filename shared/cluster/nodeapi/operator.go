@@ -59,6 +59,10 @@ type Worker struct {
 	Tranquility *int `json:"tranquility,omitempty"`
 	// NextRun is when work with a schedule begins by itself; zero for other work.
 	NextRun time.Time `json:"nextRun,omitzero"`
+	// Period, LastProgress and LastCompleted are as in work.JobStatus. Releases before 1.2 omit them.
+	Period        time.Duration `json:"period,omitempty"`
+	LastProgress  time.Time     `json:"lastProgress,omitzero"`
+	LastCompleted time.Time     `json:"lastCompleted,omitzero"`
 	// Notes are further lines for people.
 	Notes []string `json:"notes,omitempty"`
 }

@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -63,6 +64,8 @@ type Options struct {
 	Self object.NodeID
 	Poll PollFunc
 	Log  *slog.Logger
+	// Jobs registers the job of Run. It may be nil.
+	Jobs *work.Set
 }
 
 // Guard checks the wall clock of one process. It is safe for concurrent use.

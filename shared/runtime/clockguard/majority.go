@@ -9,7 +9,7 @@ import (
 
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 const (
@@ -132,23 +132,23 @@ func (o observation) disagrees() bool {
 // Run keeps the confirmation and the state file current until ctx ends. It sends no messages while
 // the clock is steady and confirmed.
 func (g *Guard) Run(ctx context.Context) error {
-	jumped, saved := false, time.Now()
-	for attempts := 0; ctx.Err() == nil; {
-		wait := pollInterval
+	jumped := false
+	saved := time.Now()
+	when := work.Schedule{Period: pollInterval, Prompt: true, Retry: time.Second, MaxRetry: pollInterval, Wake: g.stepped}
+	return g.opts.Jobs.Repeat(ctx, "clock-guard", when, func(ctx context.Context) (err error) {
 		if g.observe().disagrees() {
-			if err := g.poll(ctx); err != nil {
-				g.opts.Log.DebugContext(ctx, "the time is not confirmed", "error", err)
-			}
-			wait = patience.BackoffDelay(time.Second, pollInterval, attempts)
-			attempts++
-		} else {
-			attempts = 0
+			err = g.poll(ctx)
 		}
+
 		if now := g.Jumped(); now != jumped || time.Since(saved) > saveInterval {
-			jumped, saved = now, time.Now()
+			jumped = now
+			saved = time.Now()
 			g.Save()
 		}
-		patience.Doze(ctx, wait, g.stepped)
-	}
-	return nil
+
+		if err == nil && g.observe().disagrees() {
+			return errors.New("the clock differs from those of the other nodes")
+		}
+		return err
+	})
 }

@@ -79,7 +79,7 @@ func GuardClock(g *lifecycle.Group, t *telemetry.Instance, wall func() time.Time
 		asked, voters = service, Rings{layouts}.Blocks
 	}
 	guard := clockguard.New(clockguard.Options{
-		Wall: wall, Voters: voters, Self: conn.Node(), Log: t.Logger,
+		Wall: wall, Voters: voters, Self: conn.Node(), Log: t.Logger, Jobs: t.Jobs,
 		Poll: func(ctx context.Context, receive func(object.NodeID, time.Time, bool) bool) error {
 			return nodeapi.Poll(ctx, conn.NATS(), asked, func(n nodeapi.Node) bool { return receive(n.ID, n.Clock, n.ClockJumped) })
 		},

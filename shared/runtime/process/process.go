@@ -24,6 +24,7 @@ import (
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -140,6 +141,9 @@ func Observe(g *lifecycle.Group, c telemetry.Config, service, version string) (*
 	}
 	g.Defer("telemetry", t.Shutdown)
 	t.Health.Register("ready", func(context.Context) error { return errors.New("starting") })
+	if t.Jobs, err = work.Open(work.Options{Service: "process", Registry: t.Registry, Log: t.Logger}); err != nil {
+		return nil, err
+	}
 	g.Go("warnings", warningLogger(t))
 	if c.OpsAddr == "" {
 		return t, nil

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"hangar.example/hangar.git/shared/runtime/telemetry"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/certificate"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -37,18 +37,21 @@ func warningLogger(t *telemetry.Instance) func(ctx context.Context) error {
 	}
 	return func(ctx context.Context) error {
 		logged := loggedWarnings{}
-		for wait := firstWarningCheck; patience.Sleep(ctx, wait) == nil; wait = min(3*wait, warningCheckInterval) {
+		wait := firstWarningCheck
+		when := work.Schedule{Period: warningCheckInterval, Pause: func(time.Duration) time.Duration { return wait }}
+		return t.Jobs.Repeat(ctx, "warnings", when, func(ctx context.Context) error {
 			soon, past := certificates(t.Registry, time.Now())
 			expiring.Store(&soon)
 			expired.Store(&past)
 			if wait < warningCheckInterval {
-				continue // many warnings during startup are transient
+				wait = min(3*wait, warningCheckInterval)
+				return nil // many warnings during startup are transient
 			}
 			for _, w := range logged.due(t.Health.Warnings(), time.Now()) {
 				t.Logger.LogAttrs(ctx, slog.LevelWarn, w)
 			}
-		}
-		return nil
+			return nil
+		})
 	}
 }
 

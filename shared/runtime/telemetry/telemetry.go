@@ -13,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.opentelemetry.io/otel/trace"
+
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // Config is what an operator may set; see package config.
@@ -38,6 +40,8 @@ type Instance struct {
 	Registry *prometheus.Registry
 	// Health is the checks behind /health.
 	Health *Health
+	// Jobs registers the housekeeping jobs of the process. It may be nil.
+	Jobs *work.Set
 
 	pprof bool
 	stop  func(ctx context.Context) error

@@ -9,6 +9,7 @@ import (
 // metrics reads the workers of a Set once per scrape.
 type metrics struct {
 	set                                                            *Set
+	jobs                                                           jobMetrics
 	state, errors, row, queue, failures, busy, rested, tranquility *prometheus.Desc
 }
 
@@ -19,6 +20,7 @@ func newMetrics(service string, s *Set) *metrics {
 	}
 	return &metrics{
 		set:         s,
+		jobs:        newJobMetrics(service),
 		state:       desc("state", "1 for the current state of a background worker.", "state"),
 		errors:      desc("errors_total", "Failed steps of a background worker."),
 		row:         desc("consecutive_errors", "Consecutive failed steps of a background worker."),
@@ -32,6 +34,7 @@ func newMetrics(service string, s *Set) *metrics {
 
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(out chan<- *prometheus.Desc) {
+	m.jobs.describe(out)
 	for _, d := range []*prometheus.Desc{m.state, m.errors, m.row, m.queue, m.failures, m.busy, m.rested, m.tranquility} {
 		out <- d
 	}
@@ -39,6 +42,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(out chan<- prometheus.Metric) {
+	m.jobs.collect(out, m.set.Jobs())
 	for _, w := range m.set.all() {
 		s := w.Status()
 		put := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {

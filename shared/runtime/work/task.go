@@ -80,7 +80,7 @@ func (s *Set) Task(o TaskOptions) (*Task, error) {
 		}
 		return notes
 	}
-	o.nextRun = t.nextRun
+	o.task = t
 	var err error
 	if t.Worker, err = s.Worker(o.WorkerOptions); err != nil {
 		return nil, err

@@ -9,6 +9,9 @@
 // recover. What goes wrong with a piece of work is noted with Worker.Result,
 // shown to the operator, and tried again.
 //
+// Every periodic job is a Task, or runs through Worker.Repeat or Set.Repeat. Set.Jobs
+// therefore knows its period, its progress and its last completion.
+//
 // Work rests after each piece (Worker.Rest) by its tranquility: a multiple of
 // the time that the piece took, or as much as it takes to keep requests as fast
 // as they are without it (see Foreground).
@@ -59,10 +62,11 @@ type Set struct {
 	metrics    *metrics
 	window     window
 
-	mu        sync.Mutex
-	workers   []*Worker           // guarded by mu; the place is the id, from 1
-	tasks     []*Task             // guarded by mu
-	variables map[string]Variable // guarded by mu
+	mu           sync.Mutex
+	workers      []*Worker           // guarded by mu; the place is the id, from 1
+	tasks        []*Task             // guarded by mu
+	housekeeping []*job              // guarded by mu
+	variables    map[string]Variable // guarded by mu
 
 	// setting serializes changes of variables: their value and what is kept of
 	// it never differ for long.
@@ -106,7 +110,7 @@ func (s *Set) Foreground() *Foreground { return s.foreground }
 // Worker adds a worker. Errors: Invalid (the default of its tranquility),
 // AlreadyExists (a variable of that name).
 func (s *Set) Worker(o WorkerOptions) (*Worker, error) {
-	w := &Worker{opts: o, set: s, state: nodeapi.Idle, created: time.Now(), since: time.Now(), changed: make(chan struct{})}
+	w := &Worker{opts: o, set: s, job: newJob(o.Name), state: nodeapi.Idle, created: time.Now(), since: time.Now(), changed: make(chan struct{})}
 	if o.Tranquility != "" {
 		if err := w.setTranquility(o.Tranquility); err != nil {
 			return nil, err

@@ -188,7 +188,7 @@ func metric(t *testing.T, r prometheus.Gatherer, name, worker string) float64 {
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			for _, l := range m.GetLabel() {
-				if f.GetName() == name && l.GetName() == "worker" && l.GetValue() == worker {
+				if f.GetName() == name && (l.GetName() == "worker" || l.GetName() == "name") && l.GetValue() == worker {
 					return m.GetCounter().GetValue() + m.GetGauge().GetValue()
 				}
 			}

@@ -32,25 +32,13 @@ type WorkerOptions struct {
 	// Notes are lines for people; nil is none.
 	Notes func() []string
 
-	nextRun func() time.Time // of a Task
+	task *Task // nil for other workers
 }
 
 // Worker is one piece of background work. The work itself reports through it:
 //
 //	w.Go(g, func(ctx context.Context) error {
-//		for ctx.Err() == nil {
-//			w.Busy()
-//			began := time.Now()
-//			more, err := step(ctx)
-//			w.Result(err)
-//			if more {
-//				w.Rest(ctx, time.Since(began))
-//				continue
-//			}
-//			w.Idle()
-//			… wait …
-//		}
-//		return nil
+//		return w.Repeat(ctx, Schedule{Period: time.Minute}, w.Reporting(run))
 //	})
 //
 // Safe for concurrent use, also by several goroutines of the same work.
@@ -59,6 +47,7 @@ type Worker struct {
 	set     *Set
 	id      uint64
 	results Results
+	job     *job
 	created time.Time
 
 	mu          sync.Mutex
@@ -91,32 +80,11 @@ func (w *Worker) Every(ctx context.Context, period time.Duration, do func(ctx co
 // twice as long, up to longest.
 func (w *Worker) Patiently(ctx context.Context, period, longest time.Duration, do func(ctx context.Context) error) error {
 	period = max(period, time.Millisecond)
-	wait, retry := period, patience.NewBackoff(2*period, max(period, longest))
-	t := time.NewTicker(wait)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-		}
-		w.Busy()
-		err := do(ctx)
-		if ctx.Err() == nil {
-			w.Result(err)
-		}
-		w.Idle()
-		next := period
-		if err != nil {
-			next = retry.Next()
-		} else {
-			retry.Reset()
-		}
-		if next != wait {
-			wait = next
-			t.Reset(wait)
-		}
+	when := Schedule{Period: period, Pause: func(took time.Duration) time.Duration { return period - took }}
+	if longest > period {
+		when.Retry, when.MaxRetry = min(2*period, longest), longest
 	}
+	return w.Repeat(ctx, when, w.Reporting(do))
 }
 
 // Busy says that there is work at hand.
@@ -129,6 +97,9 @@ func (w *Worker) Idle() { w.become(nodeapi.Idle) }
 // ends a row of errors. Peers that are still starting are not worth a warning.
 func (w *Worker) Result(err error) {
 	w.results.Note(time.Now(), err)
+	if err == nil {
+		w.job.recordProgress()
+	}
 	if err != nil && (!fault.Is(err, fault.Unavailable) || time.Since(w.created) > 10*time.Second) {
 		w.set.log.Warn("background work failed", slog.String("work", w.opts.Name), slog.Any("error", err))
 	}
@@ -145,6 +116,7 @@ func (w *Worker) Progress(format string, args ...any) {
 // took so long, a minute at most. It heeds a change of the tranquility. The
 // error is that of ctx, when it ended.
 func (w *Worker) Rest(ctx context.Context, took time.Duration) error {
+	w.job.recordProgress()
 	began := time.Now()
 	for {
 		w.mu.Lock()
@@ -212,9 +184,11 @@ func (w *Worker) Status() nodeapi.Worker {
 	if w.opts.Notes != nil {
 		s.Notes = w.opts.Notes()
 	}
-	if w.opts.nextRun != nil {
-		s.NextRun = w.opts.nextRun()
+	if w.opts.task != nil {
+		s.NextRun = w.opts.task.nextRun()
 	}
+	job := w.jobStatus()
+	s.Period, s.LastProgress, s.LastCompleted = job.Period, job.LastProgress, job.LastCompleted
 	w.results.Describe(&s)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -12,6 +12,7 @@ func DescribeWorker(w nodeapi.Worker, now time.Time) adminv2.WorkerInfo {
 	info := adminv2.WorkerInfo{
 		ID: w.ID, Name: w.Name, State: adminv2.WorkerState{State: w.State, Rest: w.Rest}, Errors: w.Errors, ConsecutiveErrors: w.ConsecutiveErrors,
 		Progress: NilIfZero(w.Progress), Tranquility: w.Tranquility, QueueLength: w.QueueLength, PersistentErrors: w.PersistentErrors, Freeform: NonNil(w.Notes),
+		PeriodSecs: w.Period.Seconds(), LastProgress: NilIfZero(w.LastProgress), LastCompleted: NilIfZero(w.LastCompleted),
 	}
 	if !w.NextRun.IsZero() {
 		info.NextRun = &w.NextRun

@@ -1,0 +1,114 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"hangar.example/hangar.git/shared/wire/patience"
+)
+
+// Schedule says when a periodic job runs.
+type Schedule struct {
+	// Period is the longest regular pause between two runs; 0 if the job runs only on demand.
+	Period time.Duration
+	// Prompt makes the first run begin at once instead of after a pause.
+	Prompt bool
+	// Poll replaces Period as the pause of a job that decides by itself whether it is due. See ErrNotDue.
+	Poll time.Duration
+	// Retry, unless 0, is the pause after a failure. It doubles with further failures, up to MaxRetry.
+	Retry, MaxRetry time.Duration
+	// Pause, unless nil, replaces Period and Poll as the pause. It gets the duration of the last run.
+	Pause func(took time.Duration) time.Duration
+	// Wake ends a pause early. It may be nil.
+	Wake <-chan struct{}
+	// Wait, unless nil, spends each pause, for a job that Wake does not suffice for.
+	Wait func(ctx context.Context, pause time.Duration)
+}
+
+// ErrNotDue is the result of a run that has neither failed nor completed the job.
+var ErrNotDue = errors.New("the job is not due")
+
+// fatalError carries the error of Fatal.
+type fatalError struct{ error }
+
+// Fatal marks the error of a run as one that ends Repeat.
+func Fatal(err error) error { return fatalError{err} }
+
+// Repeat registers a housekeeping job, and runs it until ctx ends or a run returns a Fatal error.
+// Other errors are counted and logged at debug level. Unlike a Worker, the job has no variables and
+// is absent from Workers. A nil Set runs the job without registering it.
+func (s *Set) Repeat(ctx context.Context, name string, when Schedule, run func(context.Context) error) error {
+	j := newJob(name)
+	if s == nil {
+		return j.repeat(ctx, when, run)
+	}
+
+	defer s.register(j)()
+	return j.repeat(ctx, when, func(ctx context.Context) error {
+		err := run(ctx)
+		if err != nil && !errors.Is(err, ErrNotDue) && ctx.Err() == nil {
+			s.log.DebugContext(ctx, "a periodic job has failed", "job", name, "error", err)
+		}
+		return err
+	})
+}
+
+// Repeat is Set.Repeat for the job of a worker. The job reports the worker's state and errors by
+// itself, or through Reporting.
+func (w *Worker) Repeat(ctx context.Context, when Schedule, run func(context.Context) error) error {
+	return w.job.repeat(ctx, when, run)
+}
+
+// Reporting wraps a job so that the worker is busy during each run, and shows its result.
+func (w *Worker) Reporting(run func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		w.Busy()
+		defer w.Idle()
+
+		err := run(ctx)
+		if ctx.Err() == nil && !errors.Is(err, ErrNotDue) {
+			w.Result(err)
+		}
+		return err
+	}
+}
+
+// repeat is the loop of every periodic job that is not a Task.
+func (j *job) repeat(ctx context.Context, when Schedule, run func(context.Context) error) error {
+	j.update(func(s *JobStatus) { s.Period = when.Period })
+	if !when.Prompt {
+		when.wait(ctx, 0, 0)
+	}
+
+	for ctx.Err() == nil {
+		began := time.Now()
+		j.update(func(s *JobStatus) { s.RunningSince = began })
+		err := run(ctx)
+		if fatal, ok := errors.AsType[fatalError](err); ok {
+			return fatal.error
+		}
+
+		j.finishRun(err)
+		when.wait(ctx, time.Since(began), j.snapshot().Failures)
+	}
+	return nil
+}
+
+// wait spends the pause after a run.
+func (s Schedule) wait(ctx context.Context, took time.Duration, failures int) {
+	pause := cmp.Or(s.Poll, s.Period)
+	switch {
+	case failures > 0 && s.Retry > 0:
+		pause = patience.BackoffDelay(s.Retry, max(s.Retry, s.MaxRetry), failures-1)
+	case s.Pause != nil:
+		pause = s.Pause(took)
+	}
+
+	if s.Wait != nil {
+		s.Wait(ctx, pause)
+		return
+	}
+	patience.Doze(ctx, pause, s.Wake)
+}
