@@ -139,6 +139,8 @@ type Deps struct {
 	Now func() time.Time
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
 	Clock *clockguard.Guard
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 }
 
 // Machines are those that hangar join has brought into the cluster.
@@ -204,7 +206,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	deps.Warn("nats", s.fleet.lameServers)
 	deps.Warn("workers", s.fleet.missingGatewayWorkers)
 	s.drive = coordinator.New(coordinator.Options{
-		Store: store, Mirror: deps.Mirror, Caller: deps.Conn, Node: deps.Conn.Node(), Log: deps.Log,
+		Store: store, Mirror: deps.Mirror, Caller: deps.Conn, Node: deps.Conn.Node(), Log: deps.Log, Jobs: deps.Jobs,
 	})
 	var err error
 	if s.alerts, err = alerts.New(cfg.Alerts); err != nil {
@@ -216,7 +218,7 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	if deps.Machines == nil {
 		deps.Machines = joinServers{s.fleet}
 	}
-	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, MaxLevel: cfg.MaxLevel}
+	cluster := &ops.Cluster{Store: store, Mirror: deps.Mirror, Fleet: s.fleet, Caller: deps.Conn, Self: deps.Conn.Node(), Log: deps.Log, Now: deps.Now, Clock: deps.Clock, Jobs: deps.Jobs, MaxLevel: cfg.MaxLevel}
 	s.ops = controlplane.New(cluster, controlplane.Options{
 		Notify: s.notify, Driver: s.drive, Rows: deps.Rows, SurvivingRows: deps.LeftRows, ACLs: cfg.ACLs, Blocks: deps.Blocks, Outages: deps.Outages, Machines: deps.Machines,
 		Connected: deps.Conn.NATS().IsConnected,
@@ -273,7 +275,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if _, err := s.fleet.list(ctx, nodeapi.Quiet); err != nil {
 			s.deps.Log.WarnContext(ctx, "cannot list the nodes yet", "error", err)
 		}
-		g.Go("presence", s.fleet.Run)
+		g.Go("presence", func(ctx context.Context) error { return s.fleet.Run(ctx, s.deps.Jobs) })
 		g.Go("limits of zones", s.applyZoneLimits)
 		g.Go("deletions", s.ops.Run)
 		stopStatus, err := s.drive.Serve(s.deps.Conn)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -9,7 +10,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 func (s *Service) trackAges(ctx context.Context) error {
 	stored, last := map[object.NodeID]time.Time{}, time.Now() // start time of each node whose logical clock is stored
 	highest := map[object.NodeID]nodeapi.Age{}
-	for patience.Sleep(ctx, agesPollInterval) == nil {
+	ended := s.deps.Jobs.Repeat(ctx, "node-ages", work.Schedule{Period: agesPollInterval}, func(ctx context.Context) error {
 		if time.Since(last) > agesInterval {
 			last = time.Now()
 			clear(stored)
@@ -37,13 +38,10 @@ func (s *Service) trackAges(ctx context.Context) error {
 			return !n.Up || !was.Equal(n.Started)
 		})
 		if err != nil {
-			s.deps.Log.DebugContext(ctx, "cannot store the ages of nodes yet", "error", err)
 			clear(stored)
 		}
-		if err := s.ops.Layouts.TakePlaces(ctx); err != nil {
-			s.deps.Log.DebugContext(ctx, "cannot give a refilled node its layout role yet", "error", err)
-		}
-	}
+		return errors.Join(err, s.ops.Layouts.TakePlaces(ctx))
+	})
 	// The other processes may be shutting down too, and then no process would record their logical
 	// clocks.
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalAgesTimeout)
@@ -51,7 +49,7 @@ func (s *Service) trackAges(ctx context.Context) error {
 	if err := s.storeAges(end, highest, func(ops.Node) bool { return true }); err != nil {
 		s.deps.Log.DebugContext(ctx, "cannot store the ages of nodes at shutdown", "error", err)
 	}
-	return nil
+	return ended
 }
 
 // keepHighestAges replaces the logical clock (nodeapi.Age) of each rolled-back node with the higher

@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -63,23 +64,24 @@ func newFleet(conn *rpc.Conn, mirror *control.Mirror) *fleet {
 }
 
 // Run listens for who is there until ctx ends, often while that changes.
-func (f *fleet) Run(ctx context.Context) error {
+func (f *fleet) Run(ctx context.Context, jobs *work.Set) error {
 	unsubscribe, err := nodeapi.ServeStopped(f.conn, f.markStopped)
 	if err != nil {
 		return err
 	}
 	defer unsubscribe()
 	rest := pollInterval
-	for before := f.up(); ctx.Err() == nil; {
+	before := f.up()
+	when := work.Schedule{Period: maxPollInterval, Prompt: true, Pause: func(time.Duration) time.Duration { return rest }, Wait: f.rest}
+	return jobs.Repeat(ctx, "node-list", when, func(ctx context.Context) error {
 		// A failure shows as nodes not heard of. It listens to the end, or a
 		// node far away would never be heard of behind near ones.
 		_, err := f.list(ctx, nodeapi.Window)
 		now := f.up()
 		rest = nextPollInterval(rest, err != nil || !maps.Equal(before, now) || f.doubtful() || f.alone())
 		before = now
-		f.rest(ctx, rest)
-	}
-	return nil
+		return err
+	})
 }
 
 // rest returns once the newest listing is as old as that, somebody is missed, or ctx ends.

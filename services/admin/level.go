@@ -2,8 +2,9 @@ package admin
 
 import (
 	"context"
+	"errors"
 
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // maintainLevel raises the cluster's feature level once all processes support the next level. It
@@ -11,9 +12,9 @@ import (
 // prefix. maintainLevel also records the ids of the root keys with which gateways encrypt objects.
 func (s *Service) maintainLevel(ctx context.Context) error {
 	migrated := false
-	for patience.Sleep(ctx, pollInterval) == nil {
+	return s.deps.Jobs.Repeat(ctx, "feature-level", work.Schedule{Period: pollInterval}, func(ctx context.Context) error {
 		if s.deps.Mirror.Doubt() != nil || s.deps.Mirror.View().Cluster.ID == "" {
-			continue
+			return work.ErrNotDue
 		}
 		if !migrated {
 			err := s.ops.Keys.BindFolders(ctx)
@@ -21,12 +22,6 @@ func (s *Service) maintainLevel(ctx context.Context) error {
 				s.deps.Log.WarnContext(ctx, "cannot convert the policies of folder keys to bucket ids yet: trying again", "error", err)
 			}
 		}
-		if err := s.ops.RaiseLevel(ctx); err != nil {
-			s.deps.Log.DebugContext(ctx, "cannot raise the feature level yet", "error", err)
-		}
-		if err := s.ops.KeepSeals(ctx); err != nil {
-			s.deps.Log.DebugContext(ctx, "cannot record the encryption keys of gateways yet", "error", err)
-		}
-	}
-	return nil
+		return errors.Join(s.ops.RaiseLevel(ctx), s.ops.KeepSeals(ctx))
+	})
 }

@@ -116,7 +116,7 @@ func RunProcess(ctx context.Context, c ProcessConfig, version string) (ended err
 		rows := metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone), Zones: p.Zones()})
 		s, err := c.open(ctx, p, Deps{
 			Conn: p.Conn, Control: writer, Dir: c.DataDir, Mirror: p.Mirror, Registry: p.Telemetry.Registry, Log: p.Telemetry.Logger, Now: p.Now, Clock: p.Clock,
-			Blocks: content, Warn: p.Telemetry.Health.Warn,
+			Blocks: content, Warn: p.Telemetry.Health.Warn, Jobs: p.Telemetry.Jobs,
 			Rows:     rows,
 			Outages:  rows.Outages(),
 			LeftRows: metaclient.New(p.Conn, rings, clock, metaclient.Options{Near: rings.Near(c.Process.Zone), ReadOne: rings.ReadOne, Zones: p.Zones()}),

@@ -12,6 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/process"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -213,18 +214,18 @@ func (s *Service) askLateNodes(ctx context.Context, waited time.Duration) (agree
 func (s *Service) watchControlState(ctx context.Context) error {
 	began, agreed := time.Now(), false
 	lastInSync := began
-	for patience.Sleep(ctx, recoveryDelay) == nil {
+	return s.deps.Jobs.Repeat(ctx, "control-recovery", work.Schedule{Period: recoveryDelay}, func(ctx context.Context) error {
 		if waited := time.Since(began); !agreed && waited < lateNodesWait && s.deps.Mirror.Doubt() == nil {
 			agreed = s.askLateNodes(ctx, waited)
 		}
 		if s.deps.Mirror.Doubt() == nil || patience.Sleep(ctx, recoveryDelay) != nil || s.deps.Mirror.Doubt() == nil {
 			lastInSync = time.Now()
-			continue
+			return nil
 		}
 		f, err := s.takeSurvey(ctx)
 		if err != nil {
 			s.deps.Log.WarnContext(ctx, "the control state is not restored yet", "error", err)
-			continue
+			return err
 		}
 		f.waited = time.Since(lastInSync)
 		switch v, why := f.decide(); v {
@@ -232,9 +233,9 @@ func (s *Service) watchControlState(ctx context.Context) error {
 			s.restore(ctx, why)
 		case refuse:
 			if err := s.restoreFromStorageNode(ctx, &f); err != nil {
-				s.deps.Log.DebugContext(ctx, "the control state is not restored", "because", why, "error", err) // the mirror has logged a warning
+				return fmt.Errorf("%s: %w", why, err) // the mirror has logged a warning
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }

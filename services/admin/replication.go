@@ -13,7 +13,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/rows/replication"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // replicationPollInterval is the minimum interval between polls of the replication backlog. Without
@@ -44,19 +44,16 @@ func (s *Service) watchReplication(ctx context.Context) error {
 	s.deps.Warn("replication", w.warn)
 	var seen *control.View
 	var buckets []*catalog.Bucket
-	for {
-		began := time.Now()
+	when := work.Schedule{Period: replicationPollInterval, Prompt: true, Pause: func(took time.Duration) time.Duration {
+		const share = 50 // poll less often if a long backlog is slow to count
+		return max(replicationPollInterval, share*min(took, 5*time.Second))
+	}}
+	return s.deps.Jobs.Repeat(ctx, "replication-status", when, func(ctx context.Context) error {
 		if v := s.ops.View(); v != seen {
 			seen, buckets = v, v.Replicated()
 		}
-		if err := w.poll(ctx, seen, buckets); err != nil {
-			s.deps.Log.DebugContext(ctx, "cannot read the replication backlog", "error", err)
-		}
-		const share = 50 // poll less often if a long backlog is slow to count
-		if patience.Sleep(ctx, max(replicationPollInterval, share*min(time.Since(began), 5*time.Second))) != nil {
-			return nil
-		}
-	}
+		return w.poll(ctx, seen, buckets)
+	})
 }
 
 func (w *replicationWatch) poll(ctx context.Context, v *control.View, buckets []*catalog.Bucket) error {

@@ -13,7 +13,7 @@ import (
 func (g *Gateway) newReplicator() *replicator.Replicator {
 	return replicator.New(replicator.Options{
 		Rows: g.deps.Rows, View: func() replicator.Directory { return g.deps.View() }, Log: g.deps.Telemetry.Logger,
-		Cluster: func() catalog.Cluster { return g.deps.View().Cluster }, Worker: g.workers.replication,
+		Cluster: func() catalog.Cluster { return g.deps.View().Cluster }, Worker: g.workers.replication, Jobs: g.workers.Set,
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // ageCheckInterval is how often the node checks for a rollback, by comparing its age counter with
@@ -141,7 +141,7 @@ func (p *ageTracker) step() error {
 // have been outdated, or the peers may have been offline. A node with replicated rows does not
 // advance its age counter until it reaches a peer. Otherwise a rolled-back node could overtake the
 // counter that its peers remember, just by restarting repeatedly.
-func (p *ageTracker) start(g *lifecycle.Group, changes func() uint64, known func() nodeapi.Age) error {
+func (p *ageTracker) start(g *lifecycle.Group, jobs *work.Set, changes func() uint64, known func() nodeapi.Age) error {
 	p.changes = changes
 	alone, err := p.peers.start(g, known)
 	if err != nil {
@@ -154,18 +154,19 @@ func (p *ageTracker) start(g *lifecycle.Group, changes func() uint64, known func
 	}
 	g.Go("age", func(ctx context.Context) error {
 		var last time.Time // wall clock time, which jumps when a machine resumes from a snapshot
-		for alone := true; patience.Sleep(ctx, ageCheckInterval) == nil; {
+		alone := true
+		return jobs.Repeat(ctx, "rollback-check", work.Schedule{Period: ageCheckInterval}, func(ctx context.Context) error {
 			if err := p.check(known()); err != nil {
-				return err
+				return work.Fatal(err)
 			}
 			soon := !p.hasRunAge() && (!alone || p.askedByPeer.Load())
 			if !soon && time.Since(last).Abs() < p.peers.ageStep() {
-				continue
+				return nil
 			}
 			if !soon && p.peers.canSkipExchange() {
 				last = time.Now().Round(0)
 				p.skippedSteps++ // count the step as skipped, as if the rows had not changed
-				continue
+				return nil
 			}
 			p.askedByPeer.Store(false)
 			last = time.Now().Round(0)
@@ -173,8 +174,8 @@ func (p *ageTracker) start(g *lifecycle.Group, changes func() uint64, known func
 				_ = p.step() // row writes already report a disk that refuses writes
 			}
 			alone = p.peers.exchange(ctx)
-		}
-		return nil
+			return nil
+		})
 	})
 	return nil
 }

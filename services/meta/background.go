@@ -68,7 +68,7 @@ func (s *Service) keepTidy(g *lifecycle.Group, set *work.Set, rows *badgerkv.Sto
 		return err
 	}
 	compaction.Go(g, func(ctx context.Context) error { return compaction.Every(ctx, compactCheck, compact) })
-	checkpoints.Go(g, func(ctx context.Context) error { return store.Run(ctx, checkpoints.Result) })
+	checkpoints.Go(g, func(ctx context.Context) error { return store.Run(ctx, checkpoints) })
 	g.Go("files of bodies", store.Log().Guard)
 	return nil
 }

@@ -2,11 +2,11 @@ package meta
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -32,29 +32,23 @@ func newCountWorker(set *work.Set, rows *table.Table) (*countWorker, error) {
 
 // run computes totals and recounts rows as needed, until ctx ends.
 func (c *countWorker) run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		again := totalsInterval
+	total := c.work.Reporting(func(ctx context.Context) error { return c.rows.Total(ctx, c.work.Rest) })
+	recount := c.work.Reporting(func(ctx context.Context) error {
+		_, err := c.rows.Recount(ctx, table.Sums, c.work.Rest)
+		return err
+	})
+
+	var pause time.Duration
+	when := work.Schedule{Period: totalsInterval, Prompt: true, Wake: c.wake, Pause: func(time.Duration) time.Duration { return pause }}
+	return c.work.Repeat(ctx, when, func(ctx context.Context) (err error) {
+		pause = totalsInterval
 		if _, unknown := c.rows.Held(); unknown != nil {
-			c.runStep(ctx, func() error { return c.rows.Total(ctx, c.work.Rest) })
+			err = total(ctx)
 		}
 		if !c.rows.Counted() {
-			c.runStep(ctx, func() error {
-				_, err := c.rows.Recount(ctx, table.Sums, c.work.Rest)
-				return err
-			})
-			again = countRetry
+			err = errors.Join(err, recount(ctx))
+			pause = countRetry
 		}
-		patience.Doze(ctx, again, c.wake)
-	}
-	return nil
-}
-
-// runStep calls the given function, and records the result in the worker's status.
-func (c *countWorker) runStep(ctx context.Context, count func() error) {
-	c.work.Busy()
-	err := count()
-	c.work.Idle()
-	if ctx.Err() == nil {
-		c.work.Result(err)
-	}
+		return err
+	})
 }

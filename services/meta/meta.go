@@ -201,7 +201,7 @@ func (s *Service) Run(ctx context.Context) error {
 		if err := s.persistClock(g, n.set); err != nil {
 			return err
 		}
-		if err := s.ages.start(g, n.store.Changes, func() nodeapi.Age { return s.deps.Control.View().Age(s.node) }); err != nil {
+		if err := s.ages.start(g, n.set, n.store.Changes, func() nodeapi.Age { return s.deps.Control.View().Age(s.node) }); err != nil {
 			return err
 		}
 		copier, err := s.copier(n.set, n.store, n.writer, n.client)

@@ -144,31 +144,32 @@ func (w *snapshots) order(ctx context.Context) error {
 
 // run makes snapshots until ctx ends.
 func (w *snapshots) run(ctx context.Context) error {
-	var failed time.Time // when one that was due was last not made
-	for ctx.Err() == nil {
-		var reply chan<- error
+	var failed time.Time   // when one that was due was last not made
+	var reply chan<- error // of the order that has ended the pause, if any
+	when := work.Schedule{Period: w.every, Pause: func(time.Duration) time.Duration { return w.wait(failed) }}
+	when.Wait = func(ctx context.Context, pause time.Duration) {
+		reply = nil
 		select {
 		case <-ctx.Done():
 		case reply = <-w.orders:
-		case <-time.After(w.wait(failed)):
+		case <-time.After(pause):
 		}
-		if ctx.Err() != nil || reply == nil && w.wait(failed) > 0 {
-			continue
+	}
+	return w.Repeat(ctx, when, func(ctx context.Context) error {
+		if reply == nil && w.wait(failed) > 0 {
+			return work.ErrNotDue
 		}
-		w.Busy()
-		err := w.maker.Make(ctx)
-		w.Idle()
-		if failed = (time.Time{}); err != nil {
+
+		err := w.Reporting(w.maker.Make)(ctx)
+		failed = time.Time{}
+		if err != nil {
 			failed = w.maker.Now()
-		}
-		if ctx.Err() == nil {
-			w.Result(err)
 		}
 		if reply != nil {
 			reply <- err
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // wait is how long no snapshot is due.

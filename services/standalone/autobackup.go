@@ -19,7 +19,7 @@ func (s *server) thenBackUp(ready func(admin.Bootstrapped) error, adm *admin.Ser
 			return err
 		}
 		r := autobackup.Runner{
-			Config: s.c.Backup, Self: self, API: s.ownAPI(adm), Window: s.c.Gateway.Window, Log: s.t.Logger, Now: s.now,
+			Config: s.c.Backup, Self: self, API: s.ownAPI(adm), Window: s.c.Gateway.Window, Log: s.t.Logger, Now: s.now, Jobs: s.t.Jobs,
 		}
 		s.g.Go("scheduled backups", r.Run)
 		return nil

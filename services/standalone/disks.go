@@ -65,7 +65,7 @@ func (s *server) startDisks(adm *admin.Service, rows metaapi.Rows) error {
 	s.t.Registry.MustRegister(&s.diskMetrics)
 	s.t.Health.Warn("disks", s.c.disks.Warnings)
 	return s.c.disks.Start(disks.Runtime{
-		Group: s.g, Admin: adm, Log: s.t.Logger, Zone: s.c.Zone, Publish: s.member.SetNodes,
+		Group: s.g, Admin: adm, Log: s.t.Logger, Jobs: s.t.Jobs, Zone: s.c.Zone, Publish: s.member.SetNodes,
 		StartNode: func(g *lifecycle.Group, d disks.Disk, service string, id object.NodeID) (func() error, error) {
 			return s.startDiskNode(g, d, service, id, rows)
 		},
@@ -75,7 +75,7 @@ func (s *server) startDisks(adm *admin.Service, rows metaapi.Rows) error {
 // startDiskNode starts a node with its own health checks, so that its failure is not the server's.
 func (s *server) startDiskNode(g *lifecycle.Group, d disks.Disk, service string, id object.NodeID, rows metaapi.Rows) (failing func() error, err error) {
 	n := storageNode{g: g, name: id.String(), disk: d.Path, clock: s.clock, t: &telemetry.Instance{
-		Logger: s.t.Logger.With("disk", d.Path), Tracers: s.t.Tracers, Registry: prometheus.NewRegistry(), Health: telemetry.NewHealth(),
+		Logger: s.t.Logger.With("disk", d.Path), Tracers: s.t.Tracers, Registry: prometheus.NewRegistry(), Health: telemetry.NewHealth(), Jobs: s.t.Jobs,
 	}}
 	o := s.connOptions(service, id)
 	o.Detached, o.Buffers = true, s.buffers

@@ -50,7 +50,7 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 	if s.member, err = membership.StartGuest(g, c.membership(s.t)); err != nil {
 		return err
 	}
-	c.renewLocalCertificate(g, s.t.Logger)
+	c.renewLocalCertificate(g, s.t.Jobs, s.t.Logger)
 	services := s.member.Services()
 	for i, service := range services {
 		if err := s.serve(service, i == len(services)-1); err != nil {

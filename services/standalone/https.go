@@ -14,7 +14,7 @@ import (
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // LocalTLS holds the settings of the local CA.
@@ -116,17 +116,18 @@ func trustCommand(system, ca string) string {
 
 // renewLocalCertificate checks daily whether the local certificate needs renewal. The services
 // reload a changed certificate file by themselves.
-func (c *Config) renewLocalCertificate(g *lifecycle.Group, log *slog.Logger) {
+func (c *Config) renewLocalCertificate(g *lifecycle.Group, jobs *work.Set, log *slog.Logger) {
 	if c.localCA() == "" {
 		return
 	}
 	dir, names := filepath.Join(c.Dir, localCADir), c.localNames()
 	g.Go("local certificate", func(ctx context.Context) error {
-		for patience.Sleep(ctx, 24*time.Hour) == nil {
-			if _, err := secrets.MakeLocal(dir, names, time.Now()); err != nil {
+		return jobs.Repeat(ctx, "local-certificate", work.Schedule{Period: 24 * time.Hour}, func(ctx context.Context) error {
+			_, err := secrets.MakeLocal(dir, names, time.Now())
+			if err != nil {
 				log.WarnContext(ctx, "cannot renew the local certificate", "error", err)
 			}
-		}
-		return nil
+			return err
+		})
 	})
 }

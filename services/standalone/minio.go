@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/services/standalone/internal/takeover"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/config"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -117,13 +118,11 @@ func (c *Config) bucketFolders() (buckets []string, notice string, err error) {
 // watchFolders creates a bucket for each folder that appears while the server runs, as init
 // containers expect of MinIO. Reading a cached folder does not wake its disk.
 func (s *server) watchFolders(ctx context.Context, adm *admin.Service) error {
-	const poll, afterFailure = time.Second, time.Minute
 	var seen []string // the volume's folders at the last successful check
-	for pause := poll; patience.Sleep(ctx, pause) == nil; {
-		pause = poll
+	return s.t.Jobs.Repeat(ctx, "bucket-folders", work.Schedule{Period: time.Second, Retry: time.Minute}, func(ctx context.Context) error {
 		folders, _, err := minio.Buckets(s.c.volume)
 		if err == nil && slices.Equal(folders, seen) {
-			continue
+			return nil
 		}
 		buckets, _, err := s.c.bucketFolders()
 		if err == nil && slices.ContainsFunc(buckets, func(name string) bool { return !slices.Contains(s.c.Buckets, name) }) {
@@ -133,10 +132,9 @@ func (s *server) watchFolders(ctx context.Context, adm *admin.Service) error {
 			seen = folders
 		} else if ctx.Err() == nil {
 			s.t.Logger.WarnContext(ctx, "cannot create buckets for new directories", "error", err)
-			pause = afterFailure
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // linkDataDir points the symbolic link of HANGAR_DATA_LINK at the data directory.

@@ -17,9 +17,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"hangar.example/hangar.git/services/admin/internal/notify/target"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -160,30 +163,41 @@ type Source struct {
 	// Dir is the data directory; if it is empty, nothing is saved.
 	Dir string
 	Log *slog.Logger
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 }
 
 // Run sends until ctx ends. Destinations are independent, so a failing one delays no other.
 func (s *Sender) Run(ctx context.Context, from Source) error {
 	var wg sync.WaitGroup
+	var jobs errgroup.Group
 	for _, d := range s.destinations {
 		state := newStateFile(from, d.id)
 		wg.Go(func() { state.run(ctx) })
-		wg.Go(func() { s.report(ctx, d, from, state) })
+		jobs.Go(func() error { return s.report(ctx, d, from, state) })
 	}
-	for d := s.heartbeat; d != nil && ctx.Err() == nil; patience.Doze(ctx, heartbeatInterval, nil) {
-		d.recordResult(d.deliver(ctx, target.Message{}))
+	if d := s.heartbeat; d != nil {
+		jobs.Go(func() error {
+			return from.Jobs.Repeat(ctx, "heartbeat", work.Schedule{Period: heartbeatInterval, Prompt: true}, func(ctx context.Context) error {
+				err := d.deliver(ctx, target.Message{})
+				d.recordResult(err)
+				return err
+			})
+		})
 	}
+
 	<-ctx.Done()
+	err := jobs.Wait()
 	wg.Wait()
 	for _, d := range s.all() {
 		d.target.Close()
 	}
-	return nil
+	return err
 }
 
 // report sends the changes of the problem list to one destination. Processes without the lease track
 // the same changes silently, so that they can take over without repeating messages.
-func (s *Sender) report(ctx context.Context, d *destination, from Source, state *stateFile) {
+func (s *Sender) report(ctx context.Context, d *destination, from Source, state *stateFile) error {
 	defer close(state.updates)
 	t, interval := newTracker(s.delay, state.load(), time.Now()), min(s.delay/4, maxCheckInterval)
 	due := func() (changes, bool) {
@@ -193,14 +207,17 @@ func (s *Sender) report(ctx context.Context, d *destination, from Source, state 
 		return t.due(time.Now())
 	}
 	backoff, retryAt := patience.NewBackoff(interval, 2*s.delay), time.Time{}
-	for patience.Sleep(ctx, interval) == nil {
-		if _, ok := due(); !ok || time.Now().Before(retryAt) {
-			continue
+	return from.Jobs.Repeat(ctx, "alerts", work.Schedule{Period: interval}, func(ctx context.Context) error {
+		if _, ok := due(); !ok {
+			return nil
+		}
+		if time.Now().Before(retryAt) {
+			return work.ErrNotDue
 		}
 		sends := from.Sends(ctx, d.id)
 		c, ok := due() // again, with the refreshed list of processes
 		if !ok {
-			continue
+			return nil
 		}
 		var err error
 		if sends = sends || slices.ContainsFunc(c.ended, func(i *incident) bool { return i.sentHere }); sends {
@@ -208,9 +225,10 @@ func (s *Sender) report(ctx context.Context, d *destination, from Source, state 
 		}
 		if d.recordResult(err); err != nil {
 			retryAt = time.Now().Add(backoff.Next())
-			continue
+			return err
 		}
 		backoff.Reset()
 		state.save(t.commit(c, sends, time.Now()))
-	}
+		return nil
+	})
 }

@@ -36,6 +36,8 @@ type Pruner struct {
 	Requests func() int64
 	// Stored returns the current size of every bucket.
 	Stored func(context.Context) ([]usage.Line, error)
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 
 	// recorded holds the bucket sizes that were last stored.
 	recorded []usage.Line
@@ -43,20 +45,13 @@ type Pruner struct {
 
 // Run prunes periodically until ctx ends.
 func (p *Pruner) Run(ctx context.Context) error {
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
 	// Backdate the last pruning run, so that the first requests after a start trigger a run soon.
 	last, served := time.Now().Add(-time.Hour), int64(0)
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	return p.Jobs.Repeat(ctx, "audit-retention", work.Schedule{Period: day, Poll: checkInterval}, func(ctx context.Context) error {
 		requests, ago := p.Requests(), time.Since(last)
 		due := requests != served && ago >= time.Hour-checkInterval/2 || p.Window.Due(time.Now(), ago, day)
 		if p.ready() != nil || !due && requests-served < manyRequests {
-			continue
+			return work.ErrNotDue
 		}
 		err := p.Prune(ctx)
 		if due {
@@ -65,7 +60,8 @@ func (p *Pruner) Run(ctx context.Context) error {
 		if served = requests; err != nil && ctx.Err() == nil {
 			p.o.Log.WarnContext(ctx, "cannot prune the audit log and the usage records", "error", err)
 		}
-	}
+		return err
+	})
 }
 
 // Prune removes the audit entries and usage records that exceed their age or size limits.

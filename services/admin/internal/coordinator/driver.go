@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -44,6 +45,8 @@ type Options struct {
 	// Node is where this process answers for its status.
 	Node object.NodeID
 	Log  *slog.Logger // nil: slog.Default
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 }
 
 // Driver carries layout changes out while it leads. All methods are safe for
@@ -95,8 +98,18 @@ func (d *Driver) Run(ctx context.Context) error {
 	}
 	defer d.giveUp(ctx)
 	wait := quickest
-	for ctx.Err() == nil {
-		changed := d.o.Mirror.Changed()
+	var changed <-chan struct{}
+	when := work.Schedule{Period: slowSettle, Prompt: true, Pause: func(time.Duration) time.Duration { return wait }}
+	when.Wait = func(ctx context.Context, pause time.Duration) {
+		select {
+		case <-time.After(pause):
+		case <-changed:
+			wait = quickest
+		case <-ctx.Done():
+		}
+	}
+	return d.o.Jobs.Repeat(ctx, "layout", when, func(ctx context.Context) error {
+		changed = d.o.Mirror.Changed()
 		l := d.o.Mirror.View().Layout
 		switch {
 		case l == nil:
@@ -113,14 +126,8 @@ func (d *Driver) Run(ctx context.Context) error {
 				wait = min(max(2*wait, quickest), slowest)
 			}
 		}
-		select {
-		case <-time.After(wait):
-		case <-changed:
-			wait = quickest
-		case <-ctx.Done():
-		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // lead reports whether this process holds the lease, which it renews in time.

@@ -20,7 +20,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/runtime/lease"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 func describe(p nodeapi.Node) string {
@@ -56,14 +56,13 @@ const reconcileInterval, retryAfter = 500 * time.Millisecond, 5 * time.Second
 
 // Run maintains the keyring and drives re-encryption until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	for wait := time.Duration(0); patience.Sleep(ctx, wait) == nil; {
-		wait = reconcileInterval
-		if err := m.reconcile(ctx); err != nil && ctx.Err() == nil {
+	return m.Jobs.Repeat(ctx, "keyring", work.Schedule{Period: reconcileInterval, Prompt: true, Retry: retryAfter}, func(ctx context.Context) error {
+		err := m.reconcile(ctx)
+		if err != nil && ctx.Err() == nil {
 			m.Log.WarnContext(ctx, "keyring upkeep failed: retrying", "error", err)
-			wait = retryAfter
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 func (m *Manager) reconcile(ctx context.Context) error {

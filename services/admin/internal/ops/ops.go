@@ -19,6 +19,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/clockguard"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -84,6 +85,8 @@ type Cluster struct {
 	// Clock guards deletions against a wrong Now. If it is nil, Now is trusted.
 	Clock *clockguard.Guard
 	Log   *slog.Logger
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 	// MaxLevel is this process's limit for the feature level; 0 means none.
 	MaxLevel feature.Level
 	// RecomputePolicies runs when the feature level begins to allow attached policies.

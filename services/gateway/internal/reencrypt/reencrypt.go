@@ -70,7 +70,9 @@ var errStopped = errors.New("the work was paused or given to another gateway")
 // Run performs each round of re-encryption that the control state assigns to this gateway, until
 // ctx ends.
 func (w *Worker) Run(ctx context.Context) error {
-	for wait := time.Duration(0); patience.Sleep(ctx, wait) == nil; {
+	var wait time.Duration
+	when := work.Schedule{Period: pollInterval, Prompt: true, Pause: func(time.Duration) time.Duration { return wait }}
+	return w.Status.Repeat(ctx, when, func(ctx context.Context) error {
 		wait = pollInterval
 		assigned := w.View().Backlog
 		// The number of the re-encryption round can also decrease, after a restore of the control
@@ -80,11 +82,12 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		if w.state.Done || w.assignment() == nil {
 			w.Status.Idle()
-			continue
+			return nil
 		}
 		w.Status.Busy()
 		w.lastPause = time.Now()
-		switch err := w.step(ctx); {
+		err := w.step(ctx)
+		switch {
 		case err == nil:
 			w.Status.Result(nil)
 			wait = 0
@@ -94,8 +97,8 @@ func (w *Worker) Run(ctx context.Context) error {
 		}
 		w.publish()
 		w.Status.Progress("%d encrypted, %d skipped", w.state.Sealed, w.state.Left)
-	}
-	return nil
+		return err
+	})
 }
 
 // assignment returns the control state's re-encryption record if this gateway should work on the

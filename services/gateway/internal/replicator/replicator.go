@@ -45,7 +45,7 @@ type Directory interface {
 	CheckSecret(secret string) error
 }
 
-// Options are the dependencies of a Replicator. All fields except Worker are required.
+// Options are the dependencies of a Replicator. All fields except Worker and Jobs are required.
 type Options struct {
 	Rows metaapi.Rows
 	// View returns the current control state. The returned value stays the same until the state
@@ -56,6 +56,8 @@ type Options struct {
 	Log     *slog.Logger
 	// Worker reports the replication to `hangar worker list`. The field may be nil.
 	Worker *work.Worker
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 }
 
 // Replicator replicates all buckets that have targets. It implements objects.Remotes, and is safe
@@ -120,16 +122,17 @@ func (r *Replicator) Run(ctx context.Context, source Source) error {
 	defer working.Wait()
 	var seen Directory
 	ctx = metaapi.WithQuorum(ctx)
-	for ctx.Err() == nil {
-		began := time.Now()
+	when := work.Schedule{Period: r.timing.view, Prompt: true, Pause: func(took time.Duration) time.Duration {
+		const share = 50 // scanning many buckets is slow, so limit it to about 1/50 of the time
+		return max(r.timing.view, share*took)
+	}}
+	return r.o.Jobs.Repeat(ctx, "replication-targets", when, func(ctx context.Context) error {
 		if v := r.o.View(); v != seen {
 			seen = v
 			r.start(ctx, &working, v, source)
 		}
-		const share = 50 // scanning many buckets is slow, so limit it to about 1/50 of the time
-		patience.Doze(ctx, max(r.timing.view, share*time.Since(began)), nil)
-	}
-	return nil
+		return nil
+	})
 }
 
 // start starts a supervisor for each target that has none, and wakes all supervisors so that they

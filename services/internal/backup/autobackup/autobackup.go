@@ -74,25 +74,34 @@ type Runner struct {
 	Window work.Window
 	Log    *slog.Logger
 	Now    func() time.Time
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 }
 
 // Run backs up whenever a backup is due, and retries after a failure, until ctx ends.
 func (r *Runner) Run(ctx context.Context) error {
-	for failures := 0; ctx.Err() == nil; {
-		next, err := r.step(ctx)
-		if err == nil {
-			failures = 0
-		} else if ctx.Err() == nil {
-			next, failures = r.Now().Add(patience.BackoffDelay(firstRetry, longestRetry, failures)), failures+1
-			r.Log.WarnContext(ctx, "the scheduled backup has failed", "error", err, "retry", next)
-		}
-		// Timers stand still while the machine is suspended, so the wall clock is polled. The wait
-		// only ever shrinks, in case the clock is set back.
-		for wait := next.Sub(r.Now()); wait > 0 && patience.Sleep(ctx, min(wait, renewInterval)) == nil; {
-			wait = min(wait-renewInterval, next.Round(0).Sub(r.Now()))
-		}
+	var next time.Time
+	when := work.Schedule{
+		Period: 24 * time.Hour, Prompt: true, Retry: firstRetry, MaxRetry: longestRetry,
+		Pause: func(time.Duration) time.Duration { return next.Sub(r.Now()) },
+		Wait:  r.sleepByWallClock,
 	}
-	return nil
+	return r.Jobs.Repeat(ctx, "backup", when, func(ctx context.Context) (err error) {
+		next, err = r.step(ctx)
+		if err != nil && ctx.Err() == nil {
+			r.Log.WarnContext(ctx, "the scheduled backup has failed, and will be retried", "error", err)
+		}
+		return err
+	})
+}
+
+// sleepByWallClock polls the wall clock, because timers stop while the machine is suspended. The
+// wait only ever shrinks, in case the clock is set back.
+func (r *Runner) sleepByWallClock(ctx context.Context, wait time.Duration) {
+	end := r.Now().Add(wait).Round(0)
+	for wait > 0 && patience.Sleep(ctx, min(wait, renewInterval)) == nil {
+		wait = min(wait-renewInterval, end.Sub(r.Now()))
+	}
 }
 
 // step backs up if it is this process's turn, and returns the time of the next step.

@@ -165,21 +165,35 @@ func (w *Worker) wake() chan struct{} {
 func (w *Worker) Run(ctx context.Context) error {
 	w.peers = map[object.NodeID]*peer{}
 	w.resume(ctx)
-	for ctx.Err() == nil {
-		changed := w.Changed() // before the look at the ring, so that no change is missed
-		next := time.Now().Add(w.Interval)
-		if ring := w.Ring(); ring != nil && !ring.Joint() { // while it is joint everything is copied anyway
-			next = w.pass(ctx, ring)
-		}
-		w.Work.Idle()
+
+	var changed <-chan struct{}
+	var next time.Time
+	when := work.Schedule{Period: w.Interval, Prompt: true, Pause: func(time.Duration) time.Duration { return time.Until(next) }}
+	when.Wait = func(ctx context.Context, pause time.Duration) {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(time.Until(next)):
+		case <-time.After(pause):
 		case <-w.wake():
 		}
 	}
-	return nil
+	return w.Work.Repeat(ctx, when, func(ctx context.Context) error {
+		defer w.Work.Idle()
+		changed = w.Changed() // before the look at the ring, so that no change is missed
+		next = time.Now().Add(w.Interval)
+		ring := w.Ring()
+		if ring == nil || ring.Joint() { // while it is joint everything is copied anyway
+			return nil
+		}
+
+		next = w.pass(ctx, ring)
+		for id, p := range w.peers {
+			if !p.well {
+				return fault.New(fault.Unavailable, "the comparison with node %s is incomplete", id)
+			}
+		}
+		return nil
+	})
 }
 
 // pass has a round with every node that is due, and returns when the next is.

@@ -66,34 +66,23 @@ func (c *Collector) interval() time.Duration {
 
 // Run works until ctx ends. What went wrong is noted and tried again.
 func (c *Collector) Run(ctx context.Context) error {
-	tick := time.NewTicker(c.interval())
-	defer tick.Stop()
 	restart := min(max(c.Grace, time.Second), maxRestart)
 	var at, ahead table.Cursor
 	var future future
 	began := time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	return c.Work.Every(ctx, c.interval(), func(ctx context.Context) error {
 		if time.Since(began) > restart {
 			at, ahead, began = nil, nil, time.Now()
 			c.absent.startRound()
 		}
-		c.Work.Busy()
 		now := c.Now()
 		next, err := c.sweep(ctx, at, span{before: now.Add(-c.Grace)})
 		at = next
 		if err == nil {
 			ahead, err = c.sweepAhead(ctx, ahead, &future, now)
 		}
-		if ctx.Err() == nil {
-			c.Work.Result(err)
-		}
-		c.Work.Idle()
-	}
+		return err
+	})
 }
 
 // future follows the rows without a value that are dated in the future: a clock was

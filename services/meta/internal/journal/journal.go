@@ -35,6 +35,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -253,24 +254,19 @@ func (s *Store) Writable() error {
 // DiskBytes implements kv.Store. The log is not in it.
 func (s *Store) DiskBytes() int64 { return s.base.DiskBytes() }
 
-// Run makes checkpoints until ctx ends, and tells result how each ended. After an
+// Run makes checkpoints until ctx ends, and tells w how each ended. After an
 // error the next one tries again, and commits wait for it when there are too many
 // since the last.
-func (s *Store) Run(ctx context.Context, result func(error)) error {
-	tick := time.NewTicker(checkpointEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		case <-s.wake:
+func (s *Store) Run(ctx context.Context, w *work.Worker) error {
+	return w.Repeat(ctx, work.Schedule{Period: checkpointEvery, Wake: s.wake}, func(context.Context) error {
+		if err := s.Failed(); err != nil || s.unsaved.Load() == 0 {
+			return err
 		}
-		if s.unsaved.Load() == 0 || s.Failed() != nil {
-			continue
-		}
-		result(s.Checkpoint())
-	}
+
+		err := s.Checkpoint()
+		w.Result(err)
+		return err
+	})
 }
 
 // Checkpoint makes durable in the ordered store what was committed so far, so

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -59,15 +61,16 @@ func (s *Set) Plan(zone string) admin.DiskPlan {
 // maintain follows the manifest until ctx ends, and then stops the disks. Every step can be repeated,
 // so a change continues after a restart.
 func (s *Set) maintain(ctx context.Context) error {
-	for patience.Sleep(ctx, checkInterval) == nil {
+	err := s.runtime.Jobs.Repeat(ctx, "disk-changes", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
 		s.changing.Lock()
 		_, err := s.reconcile(ctx)
 		s.changing.Unlock()
 		s.mu.Lock()
 		s.pending = err
 		s.mu.Unlock()
-	}
-	return s.stopAll()
+		return err
+	})
+	return errors.Join(err, s.stopAll())
 }
 
 // reconcile takes the next step towards the layout that the manifest describes, and reports whether

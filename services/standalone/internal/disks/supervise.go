@@ -29,6 +29,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -46,6 +47,7 @@ type Runtime struct {
 	Admin *admin.Service
 	Log   *slog.Logger
 	Zone  string
+	Jobs  *work.Set
 	// StartNode starts a storage node in g. The result tells why the node cannot write.
 	StartNode func(g *lifecycle.Group, d Disk, service string, node object.NodeID) (failing func() error, err error)
 	// Publish announces the machine's nodes to the other machines.
@@ -192,13 +194,14 @@ func (s *Set) serve(g *lifecycle.Group, d *disk) error {
 	}
 	s.setState(d, nil)
 	g.Go("check", func(ctx context.Context) error {
-		for probed := new(time.Time); patience.Sleep(ctx, checkInterval) == nil; {
+		probed := new(time.Time)
+		return s.runtime.Jobs.Repeat(ctx, "disk-check", work.Schedule{Period: checkInterval}, func(ctx context.Context) error {
 			if err := s.check(g, d, nodes, probed); err != nil {
 				s.setState(d, err) // now, because the nodes of a hung disk do not stop
-				return err
+				return work.Fatal(err)
 			}
-		}
-		return nil
+			return nil
+		})
 	})
 	return nil
 }

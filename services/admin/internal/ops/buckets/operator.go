@@ -156,20 +156,13 @@ func (o *Ops) Run(ctx context.Context) error {
 	for _, name := range o.View().NamedLikeIDs() {
 		o.Log.WarnContext(ctx, "a bucket alias matches a bucket id or its prefix: add another alias, and remove this one", "name", name)
 	}
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
-	for {
+	return o.Jobs.Repeat(ctx, "deletions", work.Schedule{Period: sweepInterval, Prompt: true, Wake: o.tidy.order}, func(ctx context.Context) error {
 		err := o.Sweep(ctx)
 		if err != nil && ctx.Err() == nil {
 			o.Log.WarnContext(ctx, "cleaning up after deletions", "error", err)
 		}
 		o.sweeps.Note(o.Now(), err)
 		o.tidyAliases(ctx)
-		select {
-		case <-tick.C:
-		case <-o.tidy.order:
-		case <-ctx.Done():
-			return nil
-		}
-	}
+		return err
+	})
 }

@@ -9,8 +9,8 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/machines"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/runtime/lease"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/outage"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // watchInterval is the interval at which Watch updates the list from cached information.
@@ -36,12 +36,12 @@ func (o *Ops) Examine(ctx context.Context) (_ Health, v *machines.Overview, err 
 // quiet, it probes only during an outage, and otherwise reads the backup status once per interval.
 func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
 	var read time.Time
-	for patience.Sleep(ctx, watchInterval) == nil {
+	return o.Jobs.Repeat(ctx, "problems", work.Schedule{Period: watchInterval}, func(ctx context.Context) (err error) {
 		h, v, due := o.Health(), o.overview.Load(), time.Since(read) >= interval
 		switch {
 		case !h.Readable || !o.Connected() || v != nil && !v.Serves || due && h.Status != Healthy:
 			probe, cancel := context.WithTimeout(ctx, time.Minute)
-			if _, _, err := o.Examine(probe); err != nil && ctx.Err() == nil {
+			if _, _, err = o.Examine(probe); err != nil && ctx.Err() == nil {
 				o.Log.WarnContext(ctx, "cannot check the other machines", "error", err)
 			}
 			cancel()
@@ -51,8 +51,8 @@ func (o *Ops) Watch(ctx context.Context, interval time.Duration) error {
 		if due && h.Readable {
 			read = time.Now()
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // SendsAlerts reports whether this process holds the lease for an alert destination. A process that

@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -84,20 +85,17 @@ func (r *Recorder) Run(ctx context.Context) error {
 	if err := r.load(); err != nil {
 		r.ops.Log.WarnContext(ctx, "cannot load the statistics of the last day", "file", r.file, "error", err)
 	}
-	tick := time.NewTicker(readInterval)
-	defer tick.Stop()
-	for {
+
+	err := r.ops.Jobs.Repeat(ctx, "statistics", work.Schedule{Period: readInterval, Prompt: true}, func(ctx context.Context) error {
 		r.sampleTraffic()
 		r.mergePeerHistory(ctx)
 		r.sampleStorage(ctx)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			r.sampleTraffic()
-			r.save(context.WithoutCancel(ctx))
-			return nil
-		}
-	}
+		return nil
+	})
+
+	r.sampleTraffic()
+	r.save(context.WithoutCancel(ctx))
+	return err
 }
 
 // placeOf returns the identity under which a node's statistics are recorded. A gateway gets a new

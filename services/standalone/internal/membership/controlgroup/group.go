@@ -26,6 +26,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -178,23 +179,23 @@ func (h *Host) Collect(all chan<- prometheus.Metric) {
 
 // run calls maintain periodically and whenever the machine list changes, until ctx ends.
 func (h *Host) run(ctx context.Context) error {
-	retry := patience.NewBackoff(firstMoveRetry, longestMoveRetry)
-	for {
-		pause, changed := maintainInterval, h.net.Changed()
-		err := h.maintain(ctx)
-		switch {
-		case errors.Is(err, errStuck):
-			return err
-		case err != nil && ctx.Err() == nil:
-			h.t.Logger.InfoContext(ctx, "cannot move the control state to three hosts yet", "error", err)
-			pause, changed = retry.Next(), nil // a change of the machine list does not cut the backoff short
-		default:
-			retry.Reset()
-		}
-		if patience.Doze(ctx, pause, changed); ctx.Err() != nil {
-			return nil //nolint:nilerr // the error is logged above, and the process is stopping
-		}
+	var changed <-chan struct{}
+	when := work.Schedule{
+		Period: maintainInterval, Prompt: true, Retry: firstMoveRetry, MaxRetry: longestMoveRetry,
+		Wait: func(ctx context.Context, pause time.Duration) { patience.Doze(ctx, pause, changed) },
 	}
+	return h.t.Jobs.Repeat(ctx, "control-hosts", when, func(ctx context.Context) error {
+		changed = h.net.Changed()
+		err := h.maintain(ctx)
+		if errors.Is(err, errStuck) {
+			return work.Fatal(err)
+		}
+		if err != nil && ctx.Err() == nil {
+			h.t.Logger.InfoContext(ctx, "cannot move the control state to three hosts yet", "error", err)
+			changed = nil // a change of the machine list does not cut the backoff short
+		}
+		return err
+	})
 }
 
 // maintain moves the control state to three hosts once that is possible, and replaces removed

@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 	"hangar.example/hangar.git/shared/runtime/process"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
@@ -54,12 +55,13 @@ type replicaCheck struct {
 
 // run rebuilds the NATS servers of the control state if they stay unusable, until ctx ends.
 func (c *replicaCheck) run(ctx context.Context) error {
-	for patience.Sleep(ctx, replicaCheckInterval) == nil {
-		if err := c.step(ctx); err != nil && ctx.Err() == nil {
+	return c.t.Jobs.Repeat(ctx, "control-replicas", work.Schedule{Period: replicaCheckInterval}, func(ctx context.Context) error {
+		err := c.step(ctx)
+		if err != nil && ctx.Err() == nil {
 			c.t.Logger.WarnContext(ctx, "the NATS servers of the control state are not rebuilt yet", "error", err)
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 func (c *replicaCheck) step(ctx context.Context) error {
