@@ -15,18 +15,26 @@ bin=${BIN:-bin}
 cd "$(dirname "$0")"
 # shellcheck source=/dev/null
 . ./env.sh
+# shellcheck source=/dev/null
+. ./project.sh
+
+# Pruning deletes keys and buckets, so it is never taken from .env.
+prune=
+[[ ! ${PRUNE:-${HANGAR_APPLY_PRUNE:-}} =~ ^(yes|true)$ ]] || prune=--prune
 
 # settings.sh has recorded the environment in .env, with absolute paths and without empty values.
 if [[ ${1:-} == start || ${1:-} == restore-control ]]; then
-	for name in $(stored_names); do unset "$name"; done
+	for name in $(stored_names); do if storable "${!name:-}"; then unset "$name"; fi; done
 	for name in $(passed '[a-z]*'); do [ -n "${!name:-}" ] || unset "$name"; done
 fi
 
-project=$(setting COMPOSE_PROJECT_NAME "${PWD##*/}")
+project=$(setting COMPOSE_PROJECT_NAME "$(previous_project)")
 image=hangar-cluster:$(setting HANGAR_TAG latest)
 secrets=$(setting HANGAR_SECRETS secrets)
 [[ $secrets == /* ]] || secrets=$PWD/$secrets
 observers='otel-collector jaeger prometheus grafana'
+# To Compose, another application's containers in the same project are orphans.
+export COMPOSE_REMOVE_ORPHANS=false COMPOSE_IGNORE_ORPHANS=true
 compose=(docker-compose)
 if docker compose version >/dev/null 2>&1; then compose=(docker compose); fi
 
@@ -55,18 +63,11 @@ hangar() {
 	fi
 }
 
-# containers SERVICE... prints container ids, including stopped containers.
-containers() {
-	local service label=label=com.docker.compose
-	for service; do
-		docker ps --all --quiet --filter "$label.project=$project" --filter "$label.service=$service" --filter $label.oneoff=False
-	done
-}
-
 inspect() { docker inspect --format "{{$2}}" "$1"; }
 
 remove() {
 	(($# > 0)) || return 0
+	record_volumes "$@"
 	quietly docker stop "$@"
 	quietly docker rm --volumes "$@" # only anonymous volumes
 }
@@ -75,14 +76,6 @@ remove() {
 nodes() {
 	local i
 	for ((i = $2; i <= $3; i++)); do echo "$1-$i"; done
-}
-
-# defined KIND prints the number of nodes, including nodes that have yet to be decommissioned.
-defined() {
-	{
-		wanted "$1"
-		grep -hs "^  $1-[0-9]*:" generated.yaml zones.yaml | tr -dc '0-9\n' || true
-	} | sort -n | tail -n 1
 }
 
 # healthy CONTAINER runs the health check now, because Docker's last result may be outdated.
@@ -141,7 +134,20 @@ fingerprint() {
 	done | cksum | cut -d ' ' -f 1
 }
 
+# Release 1.0 accepted balancer images without bash, such as haproxy:alpine.
+check_balancer_image() {
+	local name status=0
+	name=$(setting HANGAR_BALANCER_IMAGE)
+	[[ -n $name && $name != hangar-balancer:local ]] || return 0
+
+	docker run --rm --network none --entrypoint bash "$name" -c : >/dev/null 2>&1 || status=$?
+	((status == 127)) || return 0
+	warn "$name has no bash, which the balancer needs. The default image is used instead."
+	store HANGAR_BALANCER_IMAGE ''
+}
+
 build_images() {
+	check_balancer_image
 	if [ "${PREBUILT:-}" != yes ]; then
 		say "Building the image (the first time takes a few minutes)"
 		quietly "${compose[@]}" build secrets
@@ -176,9 +182,65 @@ apply() {
 	hangar apply "$file" "$@"
 }
 
+# default_services prints the services without a profile. The "config --services" of Compose 1 lists all.
+default_services() {
+	"${compose[@]}" config | sed -n '/^services:/,/^[a-z]/p' |
+		awk -F '[ :]+' '/^  [^ ]/ {name = $2; all[name]} /^    profiles:/ {delete all[name]} END {for (name in all) print name}'
+}
+
+observed() { [[ $(setting COMPOSE_PROFILES) == *observability* ]]; }
+
+# check_neighbours fails if Compose would replace another application's container.
+check_neighbours() {
+	local theirs ours common
+	theirs=$(members other | cut -d ' ' -f 2)
+	[ -n "$theirs" ] || return 0
+
+	ours=$(default_services)
+	if observed; then ours+=" $observers"; fi
+	common=$(printf '%s\n' $ours | grep -xF "$theirs") || return 0
+	fail "Another application also uses the Compose project \"$project\", with the same service names: ${common//$'\n'/, }." \
+		'No container was changed. To move Hangar to a project of its own, with its data, run:' \
+		"  make down && make up COMPOSE_PROJECT_NAME=hangar-cluster HANGAR_VOLUME_PREFIX=$(setting HANGAR_VOLUME_PREFIX "$project")"
+}
+
+# remove_refused_start removes the containers and networks that a refused docker compose up has left
+# under the default project name. They occupy the cluster's subnet.
+remove_refused_start() {
+	[ "$project" != hangar ] || return 0
+	local project=hangar ids
+	[ -z "$(members hangar --filter status=running)" ] || return 0
+
+	ids=$(members hangar --filter "label=com.docker.compose.project.working_dir=$PWD" | cut -d ' ' -f 1)
+	[ -n "$ids" ] || return 0
+	quietly docker rm --volumes $ids
+	remove_networks
+}
+
+# choose_subnet avoids a conflict of the default subnet, which release 1.0 did not need.
+choose_subnet() {
+	local prefix id
+	[ -z "$(setting HANGAR_PROXY_NETWORK)" ] || return 0
+	if docker network inspect "${project}_proxy" >/dev/null 2>&1; then return; fi
+
+	for prefix in 10.239.{39..42} 172.31.239 192.168.239; do
+		id=$(docker network create --internal --subnet "$prefix.0/24" "${project}_probe-$$" 2>/dev/null) || continue
+		quietly docker network rm "$id"
+		[ "$prefix" != 10.239.39 ] || return 0
+
+		warn "The subnet 10.239.39.0/24 is in use, so the balancer uses $prefix.0/24 (HANGAR_PROXY_NETWORK)."
+		store HANGAR_PROXY_NETWORK "$prefix"
+		return
+	done
+}
+
 prepare() {
 	apply --check >/dev/null
 	./generate.sh "$(defined meta)" "$(defined blocks)"
+	check_neighbours
+	remove_refused_start
+	choose_subnet
+
 	# These become labels, so that Compose replaces a container whose files have changed.
 	store HANGAR_BALANCER_FILES "$(cat haproxy.cfg haproxy.sh | cksum | cut -d ' ' -f 1)"
 	store HANGAR_GATEWAY_FILES "$(fingerprint gateway)"
@@ -187,7 +249,9 @@ prepare() {
 	build_images
 	say "Preparing certificates and passwords in ${secrets#"$caller"/}"
 	mkdir -p "$secrets/shared"
-	quietly "${compose[@]}" run --rm -T secrets
+	# settings.sh has checked the volumes, so this only records the project.
+	HANGAR_START_EMPTY=yes quietly "${compose[@]}" run --rm -T check-volumes
+	quietly "${compose[@]}" run --rm -T --no-deps secrets
 	storage="$(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)")"
 }
 
@@ -305,12 +369,9 @@ resize() {
 # start_others starts the services that no request depends on, including those of the override file.
 start_others() {
 	# Compose 1 would replace every container that depends on a missing or outdated one-shot container.
-	quietly "${compose[@]}" up --no-start --no-deps secrets layout
-	# Its "config --services" also lists the services of inactive profiles.
-	up $("${compose[@]}" config | sed -n '/^services:/,/^[a-z]/p' |
-		awk -F '[ :]+' '/^  [^ ]/ {name = $2; all[name]} /^    profiles:/ {delete all[name]} END {for (name in all) print name}' |
-		grep -Evx '(nats|admin|meta|blocks)-[0-9]+|gateway|balancer|secrets|layout')
-	if [[ $(setting COMPOSE_PROFILES) == *observability* ]]; then up $observers; else remove $(containers $observers); fi
+	quietly "${compose[@]}" up --no-start --no-deps check-volumes secrets layout
+	up $(default_services | grep -Evx '(nats|admin|meta|blocks)-[0-9]+|gateway|balancer|check-volumes|secrets|layout')
+	if observed; then up $observers; else remove $(containers $observers); fi
 }
 
 start() {
@@ -322,7 +383,7 @@ start() {
 		up nats-{1,2,3} admin-{1,2} $(nodes meta 1 "$(defined meta)") $(nodes blocks 1 "$(defined blocks)") gateway balancer
 	fi
 	say "Waiting for the cluster"
-	local greeting prune='' probe=''
+	local greeting probe=''
 	[ "${PREBUILT:-}" = yes ] || probe='--quiet --s3 https://balancer:3900'
 	if ! greeting=$(hangar init cluster --meta "$(wanted meta)" --blocks "$(wanted blocks)" $probe </dev/null); then
 		"${compose[@]}" logs --no-color --tail 3 gateway balancer >&2
@@ -332,7 +393,6 @@ start() {
 	start_others
 	: "${greeting:=The cluster is ready. Its endpoints and first key are in ${secrets#"$caller"/}/credentials.json.}"
 	sed '/^Some nodes have no role/,$d' <<<"$greeting" # that advice is from before the resize
-	[[ ! ${PRUNE:-$(setting HANGAR_APPLY_PRUNE)} =~ ^(yes|true)$ ]] || prune=--prune
 	apply $prune
 }
 
@@ -342,6 +402,19 @@ restore_control() {
 	quietly "${compose[@]}" stop admin-{1,2} $(nodes meta 1 "$(defined meta)") $(nodes blocks 1 "$(defined blocks)")
 	say "Restoring the control state"
 	"${compose[@]}" run --rm -T restore </dev/null || fail "Nothing was restored. make up restarts the stopped services."
+}
+
+# stop does not use docker compose down, which selects containers by project and service name only.
+stop() {
+	docker version >/dev/null # fail without an engine, instead of finding no containers
+	[ -n "$project" ] || return 0
+
+	remove $(containers balancer backup renew)
+	remove $(containers gateway)
+	remove $(members hangar | awk '$2 !~ /^nats-/ {print $1}')
+	remove $(members hangar | cut -d ' ' -f 1)
+	remove_networks
+	remove_refused_start
 }
 
 case ${1:-} in
@@ -356,17 +429,15 @@ restore-control)
 	;;
 stop)
 	say "Stopping the containers; data and secrets are kept"
-	quietly "${compose[@]}" --profile observability down --remove-orphans
+	stop
 	;;
 delete)
 	say "Deleting the containers with their data and secrets"
-	quietly "${compose[@]}" --profile observability down --remove-orphans --volumes
-	for volume in $(docker volume ls --quiet --filter "label=com.docker.compose.project=$project" | grep -E '_(meta|blocks)-[0-9]+$'); do
-		quietly docker volume rm "$volume" # of a decommissioned node
-	done
+	stop
+	[ -z "$project" ] || remove_volumes
 	# secrets/shared stays: its keys may still be needed to restore a backup.
-	rm -rf .env generated.yaml zones.yaml ../observability/added-nodes.yml \
-		"$secrets"/{ca.crt,ca.key,credentials.json,nats,gateway,balancer,admin,meta,blocks}
+	rm -rf .env generated.yaml generated-v1.yaml zones.yaml ../observability/added-nodes.yml \
+		"$secrets"/{ca.crt,ca.key,credentials.json,project,nats,gateway,balancer,admin,meta,blocks}
 	;;
 *)
 	echo "usage: $0 start|restore-control|stop|delete" >&2

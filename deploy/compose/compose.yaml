@@ -2,6 +2,7 @@
 # metadata and a block node each, gateways behind a balancer, two admins.
 # Start it with `docker compose up -d`, and configure it in .env and
 # compose.override.yaml: see docs/operations/compose.md.
+name: hangar
 
 # Containers have no capabilities, and write only to their volume.
 x-hardened: &hardened
@@ -12,6 +13,7 @@ x-hardened: &hardened
   restart: unless-stopped
   networks: [inside]
   stop_grace_period: 60s
+  labels: &labels {hangar.deployment: compose} # see project.sh
   logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-hangar: &hangar
@@ -87,7 +89,7 @@ x-admin: &admin
   entrypoint: [/admin]
   networks: [inside, outside]
   extra_hosts: &host ["host.docker.internal:host-gateway"]
-  labels: {hangar.files: "${HANGAR_ADMIN_FILES:-}"} # see cluster.sh
+  labels: {<<: *labels, hangar.files: "${HANGAR_ADMIN_FILES:-}"} # see cluster.sh
   healthcheck: {<<: *health, test: [CMD, /admin, health]}
   depends_on: *brokers
 
@@ -114,12 +116,25 @@ x-watcher: &watcher
   security_opt: ["no-new-privileges:true"]
   restart: unless-stopped
   networks: [inside, outside]
+  labels: *labels
   logging: *logging
 
 services:
+  # Fails if an existing cluster would start on empty volumes. Its log says how to continue.
+  check-volumes:
+    <<: *hardened
+    image: &haproxy "${HANGAR_BALANCER_IMAGE:-haproxy:3.2}" # for its shell
+    user: "0:0"
+    cap_add: [DAC_OVERRIDE]
+    restart: "no"
+    entrypoint: [bash, /check-volumes.sh, "${COMPOSE_PROJECT_NAME:-hangar}"]
+    environment: [HANGAR_START_EMPTY]
+    volumes: ["./check-volumes.sh:/check-volumes.sh:ro", "admin-1:/data:ro", "${HANGAR_SECRETS:-./secrets}:/secrets"]
+
   # Creates the missing certificates and passwords, and exits.
   secrets:
     <<: *operator
+    depends_on: {check-volumes: {condition: service_completed_successfully}}
     build:
       context: ../..
       dockerfile: deploy/compose/Dockerfile
@@ -223,7 +238,7 @@ services:
     depends_on: {layout: {condition: service_completed_successfully}}
     networks: [inside, outside]
     extra_hosts: *host
-    labels: {hangar.files: "${HANGAR_BACKUP_FILES:-}"}
+    labels: {<<: *labels, hangar.files: "${HANGAR_BACKUP_FILES:-}"}
     environment:
       HANGAR_ADMIN_TOKEN_FILE: /etc/hangar/admin.token
       # Not AWS_*, which in the operator's shell usually name this cluster.
@@ -252,17 +267,17 @@ services:
     volumes: ["${HANGAR_SECRETS:-./secrets}/gateway:/etc/hangar:ro", *shared, /data, "./nsswitch.conf:/etc/nsswitch.conf:ro"]
     networks: {inside: {}, outside: {}, proxy: {aliases: [proxied-gateway]}}
     extra_hosts: *host
-    labels: {hangar.files: "${HANGAR_GATEWAY_FILES:-}"}
+    labels: {<<: *labels, hangar.files: "${HANGAR_GATEWAY_FILES:-}"}
     healthcheck: {<<: *health, test: [CMD, /gateway, health]}
     depends_on: *brokers
     scale: "${HANGAR_GATEWAYS:-2}"
 
   balancer:
     <<: *hardened
-    image: "${HANGAR_BALANCER_IMAGE:-haproxy:3.2}"
+    image: *haproxy
     entrypoint: [bash, /etc/haproxy/haproxy.sh, run]
     depends_on: *secrets
-    labels: {hangar.files: "${HANGAR_BALANCER_FILES:-2141400761}"} # cat haproxy.cfg haproxy.sh | cksum
+    labels: {<<: *labels, hangar.files: "${HANGAR_BALANCER_FILES:-2141400761}"} # cat haproxy.cfg haproxy.sh | cksum
     stop_signal: SIGUSR1 # lets running requests finish
     networks: {inside: {}, outside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.2"}}
     # Keep volumes and ports sorted by target. Compose 1 sorts them once there is a second file, and

@@ -6,6 +6,8 @@ fail() {
 	exit 1
 }
 
+warn() { printf 'Warning: %s\n' "$*" >&2; }
+
 # stored NAME prints a value from .env.
 stored() {
 	[ -f .env ] || return 0
@@ -20,6 +22,9 @@ setting() {
 	local value=${!1-$(stored "$1")}
 	printf '%s\n' "${value:-${2:-}}"
 }
+
+# storable VALUE fails for characters that Compose 1 and 2 have no common way to escape.
+storable() { case $1 in *\'* | *$'\n'* | *\$\{* | *\\*) return 1 ;; esac }
 
 # store NAME VALUE sets a variable in .env and in the environment. An empty value removes it.
 store() {
@@ -52,4 +57,12 @@ wanted() {
 	meta) setting HANGAR_META_NODES "$(setting HANGAR_ZONES 3)" ;;
 	blocks) setting HANGAR_BLOCK_NODES "$(setting HANGAR_ZONES 3)" ;;
 	esac
+}
+
+# defined meta|blocks prints the number of nodes, including nodes that have yet to be decommissioned.
+defined() {
+	{
+		wanted "$1"
+		grep -hs "^  $1-[0-9]*:" generated.yaml zones.yaml | cut -d : -f 1 | tr -dc '0-9\n' || true
+	} | sort -n | tail -n 1
 }

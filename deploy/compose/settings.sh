@@ -7,36 +7,70 @@ caller=$PWD
 cd "$(dirname "$0")"
 # shellcheck source=/dev/null
 . ./env.sh
+# shellcheck source=/dev/null
+. ./project.sh
 
 refuse() { fail "$1" 'Nothing was changed.'; }
 
 known=$({
 	passed '[a-z]*'
 	grep -ohE '\$\{(HANGAR|BACKUP)_[A-Z0-9_]+' compose*.y*ml | cut -c 3-
-	printf '%s\n' HANGAR_S3_HOST HANGAR_ZONES HANGAR_META_NODES HANGAR_BLOCK_NODES HANGAR_APPLY_FILE HANGAR_APPLY_PRUNE \
+	printf '%s\n' HANGAR_S3_HOST HANGAR_ZONES HANGAR_META_NODES HANGAR_BLOCK_NODES HANGAR_APPLY_FILE HANGAR_VOLUME_PREFIX \
 		DERIVED_S3_URL COMPOSE_PROJECT_NAME COMPOSE_PROFILES
 } | sort -u)
 
-# An ignored setting is dangerous: with a misspelt root key, objects are stored in plaintext.
+# An ignored setting is dangerous: with a misspelt root key, objects are stored in plaintext. But
+# the variable may also be meant for another command, so only STRICT=yes refuses it.
 check_names() {
-	local name cli='^HANGAR_(ADMIN_ENDPOINT|ADMIN_TOKEN(_FILE)?|K2V_ENDPOINT|TEST_.*|LONG|IMAGES(_TAG)?)$'
+	local name report=warn cli='^HANGAR_(ADMIN_ENDPOINT|ADMIN_TOKEN(_FILE)?|K2V_ENDPOINT|TEST_.*|LONG|IMAGES(_TAG)?)$'
+	[ "${STRICT:-}" != yes ] || report=refuse
+
 	for name in $(stored_names) $(compgen -e | grep -Ev "$cli"); do
-		[[ $name == HANGAR_* && $name != HANGAR_LAYOUT_NODES ]] || continue
+		[[ $name == HANGAR_* && ! $name =~ ^HANGAR_(LAYOUT_NODES|APPLY_PRUNE|START_EMPTY)$ ]] || continue
 		grep -qx "$name" <<<"$known" || grep -qsw "$name" compose.override.y*ml ||
-			refuse "No container takes $name from .env or the environment. Check its spelling, or see \"Settings\" in docs/operations/compose.md."
+			$report "No container takes $name from .env or the environment. Check its spelling, or see \"Settings\" in docs/operations/compose.md."
 	done
+
+	[ -z "$(stored HANGAR_APPLY_PRUNE)" ] ||
+		warn 'HANGAR_APPLY_PRUNE in .env is ignored, because release 1.1 stored it there unasked. To prune, pass PRUNE=yes to each run.'
 }
 
 # The project name selects the volumes, and the user id owns them. A cluster that docker compose
 # started by itself keeps the defaults that it was created with.
 identify() {
-	local project=hangar owner=$EUID
-	if [ -f "$(setting HANGAR_SECRETS secrets)/credentials.json" ]; then
-		if docker volume inspect "$(setting COMPOSE_PROJECT_NAME "${PWD##*/}")_nats-1" >/dev/null 2>&1; then project=${PWD##*/} owner=0; fi
-	fi
+	local previous volumes owner=$EUID
+	previous=$(previous_project)
+	project=$(setting COMPOSE_PROJECT_NAME "${previous:-hangar}")
+	volumes=$(setting HANGAR_VOLUME_PREFIX "$project")
+	previous=$(stored HANGAR_VOLUME_PREFIX | grep . || echo "$previous")
+
+	if has_secrets && has_volumes "$volumes"; then owner=0; fi
 	((owner != 0)) || owner=65532
-	COMPOSE_PROJECT_NAME=$(setting COMPOSE_PROJECT_NAME "$project")
+	COMPOSE_PROJECT_NAME=$project
 	HANGAR_UID=$(setting HANGAR_UID $owner)
+
+	if [[ -n $previous && $previous != "$volumes" && ${HANGAR_START_EMPTY:-} != yes ]]; then
+		# Volumes that exist may still be empty: a refused docker compose up creates them.
+		if ! has_volumes "$volumes" || [[ $volumes == hangar && -z $(stored HANGAR_UID) ]]; then
+			refuse "This cluster's data is in the volumes ${previous}_*, not ${volumes}_*. See \"The project name\" in docs/operations/compose.md."
+		fi
+	fi
+	if [ "$volumes" != "$project" ] && [ -n "$(project=$volumes containers '.*')" ]; then
+		refuse "The cluster still has containers in the project \"$volumes\". Run make down first."
+	fi
+	if has_secrets && ! has_volumes "$volumes"; then warn "There are secrets, but no volumes ${volumes}_*. The nodes start empty."; fi
+}
+
+# check_zones KIND NAME OPTION refuses to decommission nodes for a lower ZONES, which release 1.0
+# never did. META and BLOCKS have always asked for it.
+check_zones() {
+	local count
+	count=$(wanted "$1")
+	((count < $(defined "$1"))) || return 0
+	[[ -z $3 && ${DECOMMISSION:-} != yes && $(stored "$2") != "$count" ]] || return 0
+	[[ -n ${ZONES:-} || -z $(setting "$2") ]] || return 0
+
+	refuse "There are $(defined "$1") zones. To move their data to the first $count and remove the others, run: make up ZONES=$count DECOMMISSION=yes"
 }
 
 translate_options() {
@@ -78,30 +112,59 @@ check_values() {
 	for name in $known; do
 		value=${!name:-}
 		if names_file "$name" && [[ $value != /* && -f $caller/$value ]]; then printf -v "$name" %s "$caller/$value"; fi
-		# Compose 1 and 2 have no common way to escape these.
-		case ${!name:-} in *\'* | *$'\n'* | *\$\{* | *\\*) refuse "$name contains a quote, a backslash, \${ or a line break. Set it in .env, or use a file." ;; esac
 	done
 }
 
+# port_taken PORT succeeds if another application listens on the port.
+port_taken() { ! grep -q ":$1\$" <<<"$our_ports" && (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+
 check_ports() {
-	local entry port ours ports='S3=3900 JOIN=3901 WEB=3902 ADMIN=3903 K2V=3904 ADMIN2=3913'
+	local entry port chosen=' ' ports='S3=3900 JOIN=3901 ADMIN=3903 K2V=3904 ADMIN2=3913'
 	[[ $(setting COMPOSE_PROFILES) != *observability* ]] || ports+=' JAEGER=16686 PROMETHEUS=9090 GRAFANA=3000'
-	ours=$(docker ps --quiet --filter "label=com.docker.compose.project=$COMPOSE_PROJECT_NAME" | while read -r id; do docker port "$id"; done)
+	[ -z "$(setting HANGAR_WEB_PORT)" ] || ports+=' WEB=3902'
+	our_ports=$(members hangar --filter status=running | while read -r id _; do docker port "$id"; done)
+
 	for entry in $ports; do
 		port=$(setting "HANGAR_${entry%=*}_PORT" "${entry#*=}")
-		if ! grep -q ":$port\$" <<<"$ours" && (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
-			refuse "Port $port is in use. Choose another one with HANGAR_${entry%=*}_PORT."
-		fi
+		chosen+="$port "
+		if port_taken "$port"; then refuse "Port $port is in use. Choose another one with HANGAR_${entry%=*}_PORT."; fi
 	done
+
+	# Release 1.0 had no port for websites, so a conflict must not stop a cluster that ran before.
+	[ -z "$(setting HANGAR_WEB_PORT)" ] || return 0
+	port=3902
+	while [[ $chosen == *" $port "* ]] || port_taken $port; do ((port += 10)); done
+	if ((port != 3902)); then
+		warn "Port 3902 is in use, so websites are served on port $port (HANGAR_WEB_PORT)."
+		HANGAR_WEB_PORT=$port
+	fi
+}
+
+# remember stores the settings, and names those that it takes from the environment for the first time.
+remember() {
+	local name exported new=''
+	exported=$(compgen -e)
+	for name in $known; do
+		[ -n "${!name+set}" ] || continue
+		[ "${!name}" != "$(stored "$name")" ] || continue
+		if ! storable "${!name}"; then
+			warn "$name contains a quote, a backslash, \${ or a line break, and applies to this run only. Set it in .env, or use a file."
+			continue
+		fi
+
+		if grep -qx "$name" <<<"$exported"; then new+=" $name"; fi
+		store "$name" "${!name}"
+	done
+	[ -z "$new" ] || echo "Saved in .env for later runs:$new"
 }
 
 check_names
 identify
 translate_options
 check_values
+check_zones meta HANGAR_META_NODES "${META:-}"
+check_zones blocks HANGAR_BLOCK_NODES "${BLOCKS:-}"
 check_ports
-for name in $known; do
-	if [ -n "${!name+set}" ]; then store "$name" "${!name}"; fi
-done
+remember
 # An explicit number also applies if the layout was changed by hand since the last run.
 [ -z "${META:-}${BLOCKS:-}${ZONES:-}" ] || store HANGAR_LAYOUT_NODES pending

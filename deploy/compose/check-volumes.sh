@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# check-volumes.sh PROJECT runs in a container before all other services. Another project name selects
+# other volumes, so it keeps an existing cluster from starting empty under a new name.
+#
+# It is a script because docker compose up does not rebuild the image of an earlier release.
+set -euo pipefail
+shopt -s nullglob
+project=$1
+record=/secrets/project
+
+previous=$project
+if [ -f $record ]; then
+	previous=$(<$record)
+elif [ "$project" = hangar ]; then
+	previous=compose # the default of release 1.1, which kept no record
+fi
+
+files=(/data/*)
+if [[ -f /secrets/credentials.json && ${#files[@]} == 0 && $previous != "$project" && ${HANGAR_START_EMPTY:-} != yes ]]; then
+	echo "These secrets belong to an existing cluster, but the volumes of the project \"$project\" are empty.
+Nothing was started. If \"docker volume ls\" lists ${previous}_meta-1, continue with that data:
+
+  docker compose down
+  echo COMPOSE_PROJECT_NAME=$previous >>.env
+  docker compose up -d --build
+
+To start a new, empty cluster instead: HANGAR_START_EMPTY=yes docker compose up -d" >&2
+	exit 1
+fi
+
+echo "$project" >$record
