@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -49,6 +50,21 @@ func TestOperatorValuesReachEveryPod(t *testing.T) {
 			if pod.Spec.Volumes[0].Name != "vault" || !slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/vault" }) {
 				t.Errorf("%s: volumes %v, mounts %v", name, pod.Spec.Volumes, c.VolumeMounts)
 			}
+		}
+	}
+}
+
+// A plain kubectl drain refuses to evict a pod that has an emptyDir.
+func TestGatewayHasEmptyDirOnlyOnRequest(t *testing.T) {
+	for values, want := range map[string]bool{"{}": false, "gateway: {spool: {emptyDir: {}}}": true} {
+		files, err := render(values)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		gateway := files["hangar/templates/gateway.yaml"]
+		if strings.Contains(gateway, "emptyDir") != want || strings.Contains(gateway, "/dev/shm") == want {
+			t.Errorf("%s: want emptyDir=%v, and otherwise a spool in /dev/shm, got:\n%s", values, want, gateway)
 		}
 	}
 }

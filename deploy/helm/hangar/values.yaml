@@ -51,6 +51,7 @@ tls: false
 
 secrets:
   create: true # false: bring the Secrets along, see the guide
+  renew: true # false: no CronJob; only helm upgrade renews the certificates
 
 # Buckets and keys, as in a file for hangar apply: docs/operations/apply.md.
 apply:
@@ -90,6 +91,9 @@ gateway:
   # How long a gateway goes on serving after its pod was told to end, until everybody
   # has heard that it is going.
   drain: 10s
+  # A volume source for the blocks of slow clients; without one they share the 64 MiB of /dev/shm.
+  # With {emptyDir: {}}, kubectl drain needs --delete-emptydir-data. With {ephemeral: …} it does not.
+  spool: {}
   # With LoadBalancer or NodePort, add externalTrafficPolicy: Local to preserve client addresses.
   service: {type: ClusterIP, annotations: {}}
   env: {}

@@ -30,7 +30,7 @@ spec:
           {{- include "hangar.container" $of | nindent 10 }}
           env:
             {{- include "hangar.zone" . | nindent 12 }}
-            {{- $given := merge (dict "HANGAR_S3_DRAIN" $values.drain) (include "hangar.s3.env" . | fromYaml) (include "hangar.client.env" $of | fromYaml) }}
+            {{- $given := merge (dict "HANGAR_S3_DRAIN" $values.drain "TMPDIR" (ternary "/dev/shm" "/tmp" (empty (get $values "spool")))) (include "hangar.s3.env" . | fromYaml) (include "hangar.client.env" $of | fromYaml) }}
             {{- include "hangar.env" (merge (dict "given" $given) $of) | nindent 12 }}
           envFrom: {{- include "hangar.extra" (list $values "envFrom") | nindent 12 }}
           ports:
@@ -42,12 +42,16 @@ spec:
           resources: {{- toYaml $values.resources | nindent 12 }}
           volumeMounts:
             - {name: secrets, mountPath: /etc/hangar, readOnly: true}
+            {{- if get $values "spool" }}
             - {name: spool, mountPath: /tmp} # blocks of slow clients
+            {{- end }}
             {{- include "hangar.extra" (list $values "extraVolumeMounts") | nindent 12 }}
       volumes:
         {{- include "hangar.extra" (list $values "extraVolumes") | nindent 8 }}
         {{- include "hangar.secret" $of | nindent 8 }}
-        - {name: spool, emptyDir: {}}
+        {{- with get $values "spool" }}
+        - {{ merge (dict "name" "spool") . | toJson }}
+        {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

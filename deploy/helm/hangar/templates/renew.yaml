@@ -1,5 +1,5 @@
 {{- /* Renews certificates in their last year, also if nobody runs helm upgrade. */}}
-{{- if .Values.secrets.create }}
+{{- if and .Values.secrets.create (dig "renew" true .Values.secrets) }}
 {{- $name := include "hangar.name" . }}
 {{- $of := dict "root" . "service" "renew" "suffix" "renew" "image" "hangar-admin" "values" (get .Values "jobs" | default dict) }}
 apiVersion: v1
