@@ -206,7 +206,7 @@ func TestDeploymentUpgradeKeepsVolumes(t *testing.T) {
 	if status := d.hangar("status"); strings.Contains(status, release) || !strings.Contains(status, "level 17") {
 		t.Errorf("want new processes at feature level 17:\n%s", status)
 	}
-	d.underLoad("the feature level rises, and a zone leaves", func() { d.makeUp("HANGAR_MAX_FEATURE_LEVEL=", "ZONES=3") })
+	d.underLoad("the feature level rises, and a zone leaves", func() { d.makeUp("HANGAR_MAX_FEATURE_LEVEL=", "ZONES=3", "DECOMMISSION=yes") })
 	check()
 	d.checkSize(map[string]int{"meta": 3, "blocks": 3})
 }
