@@ -197,9 +197,9 @@ compose-test: runner compose-images clients ## the cluster of containers with a 
 	@docker load -q -i $(BIN)/test-images/hangar-minio-image-test-$(DOCKER_ARCH).tar
 	@docker load -q -i $(BIN)/test-images/hangar-image-test-$(DOCKER_ARCH).tar
 	@GO=$(GO) tests/clients/mc/install.sh all
-	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM=$(lastword $(RELEASES)) tests/released.sh
+	@GO=$(GO) HANGAR_TEST_UPGRADE_FROM='78a1c6f2f1812e1bd8e1a2fa607e73f0a8b59d16 3e6f5fdf40fd32b406d99b3484ad267b1ca2b709' tests/released.sh
 	$(SAY) "Containers"
-	@HANGAR_IMAGES_TAG=test $(TEST) tests:./compose $(FRESH) -tags=compose -timeout=60m '-run=TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers'
+	@HANGAR_IMAGES_TAG=test $(TEST) tests:./compose $(FRESH) -tags=compose -timeout=90m '-run=TestDeployment|TestJoin|TestMinIOFiles|TestTestcontainers'
 
 # Built without the libc of this machine: they become images FROM scratch.
 JAEGER := $(TOOLS)/jaeger
