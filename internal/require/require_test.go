@@ -22,10 +22,10 @@ func TestFailuresSayWhatWasExpected(t *testing.T) {
 	for want, assert := range map[string]func(testing.TB){
 		"":                            func(t testing.TB) { NoError(t, nil) },
 		"expected no error, got: EOF": func(t testing.TB) { Value(0, io.EOF)(t) },
-		"expected 3 nodes: timed out after 1m0s: 2 are up": func(t testing.TB) {
+		"expected: 3 nodes; timed out after 1m0s: 2 are up": func(t testing.TB) {
 			Eventually(t, "3 nodes", func() error { return That(false, "%d are up", 2) })
 		},
-		"expected a leader: timed out after 5s: the condition is still false": func(t testing.TB) {
+		"expected: a leader; timed out after 5s: the condition is still false": func(t testing.TB) {
 			Until(t, "a leader", func() bool { return false }, Within(5*time.Second))
 		},
 	} {
@@ -49,13 +49,13 @@ func TestPoll(t *testing.T) {
 		after   time.Duration
 	}{
 		{"success", func(s int) error { return That(s == 3, "too early") }, nil, nil, 3 * time.Second},
-		{"timeout", failing, nil, io.EOF, time.Minute},
+		{"timeout", failing, []Option{Within(time.Minute)}, io.EOF, time.Minute},
 		{"timeout within a pause", failing, []Option{Within(time.Millisecond)}, io.EOF, time.Millisecond},
-		{"context", failing, []Option{Within(2 * time.Hour)}, context.DeadlineExceeded, time.Hour},
+		{"context", failing, nil, context.DeadlineExceeded, time.Hour},
 		{"permanent error", func(int) error { return Permanent(io.EOF) }, nil, io.EOF, 0},
 		{
 			"repeated states are not progress", func(s int) error { return fmt.Errorf("%d rows: %w", s%100, io.EOF) },
-			[]Option{WhileProgressing()}, io.EOF, 99*time.Second + time.Minute,
+			[]Option{Within(time.Minute), WhileProgressing()}, io.EOF, 99*time.Second + time.Minute,
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

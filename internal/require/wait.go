@@ -23,14 +23,23 @@ var errFalse = errors.New("the condition is still false")
 type Option func(*timing)
 
 type timing struct {
-	timeout              time.Duration
+	ctx                  context.Context
+	timeout              time.Duration // 0 if only ctx ends the wait
 	firstPause, maxPause time.Duration
 	extendOnProgress     bool
 }
 
-// Within replaces the default timeout of one minute.
+// Within sets the timeout.
 func Within(timeout time.Duration) Option {
 	return func(t *timing) { t.timeout = timeout }
+}
+
+// During replaces the timeout with the lifetime of ctx.
+func During(ctx context.Context) Option {
+	return func(t *timing) {
+		t.ctx = ctx
+		t.timeout = 0
+	}
 }
 
 // Every sets a fixed pause between checks, for a check that is expensive or a state that is brief.
@@ -40,17 +49,20 @@ func Every(pause time.Duration) Option {
 
 // WhileProgressing restarts the timeout whenever the check returns an error text that it has not
 // returned before, such as a new count. It suits work whose duration depends on the machine.
+// The pauses also grow with the duration of the check, which competes with that work.
 func WhileProgressing() Option {
 	return func(t *timing) { t.extendOnProgress = true }
 }
 
-// Eventually calls check until it returns nil. After the timeout, it ends the test with "expected
-// EXPECTED" and the last error, which should describe the state that check found instead.
+// Eventually calls check until it returns nil. After the timeout, one minute by default, it ends the
+// test with the expectation and the last error, which should describe the state that check found.
 func Eventually(t testing.TB, expected string, check func() error, options ...Option) {
 	t.Helper()
+	options = append([]Option{Within(defaultTimeout)}, options...)
+
 	// Not t.Context, which has already ended when a cleanup function waits.
 	if err := Poll(context.Background(), check, options...); err != nil {
-		t.Fatalf("expected %s: %v", expected, err)
+		t.Fatalf("expected: %s; %v", expected, err)
 	}
 }
 
@@ -65,35 +77,48 @@ func Until(t testing.TB, expected string, holds func() bool, options ...Option) 
 	}, options...)
 }
 
-// Poll calls check until it returns nil or a Permanent error, the timeout passes, or ctx ends. The
-// result wraps the last error of check. Poll does not interrupt a check that blocks.
+// Poll calls check until it returns nil or a Permanent error, or until ctx ends. It has no timeout
+// unless Within sets one, and does not interrupt a check that blocks. The result wraps the last error
+// of check.
 func Poll(ctx context.Context, check func() error, options ...Option) error {
-	timing := timing{timeout: defaultTimeout, firstPause: firstPause, maxPause: maxPause}
+	t := timing{ctx: ctx, firstPause: firstPause, maxPause: maxPause}
 	for _, option := range options {
-		option(&timing)
+		option(&t)
 	}
 
-	deadline := time.Now().Add(timing.timeout)
+	var last error
+	deadline := time.Now().Add(t.timeout)
 	seen := map[string]bool{}
-	for pause := timing.firstPause; ; pause = min(pause*3/2, timing.maxPause) {
+	for pause := t.firstPause; ; pause = min(pause*3/2, t.maxPause) {
+		began := time.Now()
 		err := check()
 		if _, permanent := errors.AsType[permanentError](err); err == nil || permanent {
 			return err
 		}
-
-		if timing.extendOnProgress && !seen[err.Error()] {
-			seen[err.Error()] = true
-			deadline = time.Now().Add(timing.timeout)
+		if last == nil || t.ctx.Err() == nil { // a canceled check says nothing about the state
+			last = err
 		}
-		remaining := time.Until(deadline)
-		if remaining <= 0 {
-			return fmt.Errorf("timed out after %v: %w", timing.timeout, err)
+
+		sleep := pause
+		if t.extendOnProgress {
+			sleep += min(3*time.Since(began), time.Second)
+			if !seen[err.Error()] {
+				seen[err.Error()] = true
+				deadline = time.Now().Add(t.timeout)
+			}
+		}
+		if t.timeout > 0 {
+			remaining := time.Until(deadline)
+			if remaining <= 0 {
+				return fmt.Errorf("timed out after %v: %w", t.timeout, last)
+			}
+			sleep = min(sleep, remaining)
 		}
 
 		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		case <-time.After(min(pause, remaining)):
+		case <-t.ctx.Done():
+			return fmt.Errorf("%w: %w", context.Cause(t.ctx), last)
+		case <-time.After(sleep):
 		}
 	}
 }

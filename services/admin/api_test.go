@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/object"
 )
 
@@ -27,13 +28,7 @@ func TestHealthFollowsTheLayout(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.token = ""
-	limit := s.ctx()
-	for s.call("GET", "/health", nil).status != 200 {
-		if limit.Err() != nil {
-			t.Fatal("never healthy")
-		}
-		time.Sleep(20 * time.Millisecond) // presence is asked for by polling
-	}
+	require.Until(t, "/health answers 200", func() bool { return s.call("GET", "/health", nil).status == 200 }, require.Within(30*time.Second))
 	s.token = token
 	h := s.want(200, "GET", "/v2/GetClusterHealth", nil).json
 	if h["status"] != "healthy" || h["partitions"] != 256.0 || h["partitionsAllOk"] != 256.0 || h["storageNodesOk"] != 2.0 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -128,17 +129,12 @@ func remove(n *store) m { return m{"id": n.id.String(), "remove": true} }
 // until polls the layout until ok.
 func (s *site) until(what string, ok func(l m) bool) m {
 	s.t.Helper()
-	limit := s.ctx()
-	for {
-		l := s.want(200, "GET", "/v2/GetClusterLayout", nil).json
-		if ok(l) {
-			return l
-		}
-		if limit.Err() != nil {
-			s.t.Fatalf("never %s: %v", what, l["change"])
-		}
-		time.Sleep(20 * time.Millisecond) // progress is asked for by polling
-	}
+	var l m
+	require.Eventually(s.t, "the layout is "+what, func() error {
+		l = s.want(200, "GET", "/v2/GetClusterLayout", nil).json
+		return require.That(ok(l), "the change is %v", l["change"])
+	}, require.Within(30*time.Second))
+	return l
 }
 
 func atRest(l m) bool { return l["change"] == nil }

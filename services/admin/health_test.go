@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/runtime/process"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -50,13 +51,10 @@ func TestFailingDiskShows(t *testing.T) {
 	await := func(status, ok, reason string) {
 		t.Helper()
 		var got map[string]any
-		for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) { // nodes are listed every second
+		require.Eventually(t, fmt.Sprintf("health %s with %s working nodes and the reason %q", status, ok, reason), func() error {
 			got = s.want(200, "GET", "/v2/GetClusterHealth", nil).json
-			if got["status"] == status && fmt.Sprint(got["storageNodesOk"]) == ok && strings.Contains(fmt.Sprint(got["reasons"]), reason) {
-				return
-			}
-		}
-		t.Errorf("the cluster is not %s with %s sound nodes and %q: %v", status, ok, reason, got)
+			return require.That(got["status"] == status && fmt.Sprint(got["storageNodesOk"]) == ok && strings.Contains(fmt.Sprint(got["reasons"]), reason), "got %v", got)
+		}, require.Within(30*time.Second))
 	}
 	await("healthy", "2", "")
 	full := "the disk is full"
@@ -64,11 +62,7 @@ func TestFailingDiskShows(t *testing.T) {
 	await("unavailable", "1", full)
 	s.want(503, "GET", "/health", nil) // it may fail at reads too
 	readOnly.Store(true)
-	for deadline := time.Now().Add(30 * time.Second); s.call("GET", "/health", nil).status != 200; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("a cluster that serves reads is said to be down")
-		}
-	}
+	require.Until(t, "/health answers 200", func() bool { return s.call("GET", "/health", nil).status == 200 }, require.Within(30*time.Second))
 	await("unavailable", "1", full)
 	failing.Store(&fine)
 	await("healthy", "2", "")

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -31,21 +31,15 @@ func TestFeatureLevel(t *testing.T) {
 	leave := s.announce("gateway", old, 0) // released versions announce no level
 	outdated := func(want ...string) {
 		t.Helper()
-		for {
+		require.Eventually(t, fmt.Sprintf("the status has %q", want), func() error {
 			st := s.want(200, "GET", "/v2/GetClusterStatus", nil).json
 			got := fmt.Sprint(st["featureLevel"], st["outdated"])
 			all := len(st["outdated"].([]any)) == len(want)-1
 			for _, w := range want {
 				all = all && strings.Contains(got, w)
 			}
-			if all {
-				return
-			}
-			if s.ctx().Err() != nil {
-				t.Fatalf("status says %s, want %q", got, want)
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
+			return require.That(all, "got %s", got)
+		})
 	}
 	outdated("1", "gateway node "+old.String(), "is down")
 	for _, r := range s.mirrors[0].View().Layout.Roles {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -83,15 +84,10 @@ func TestLifecycle(t *testing.T) {
 
 	readRulesInGo(s, update)
 
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		a := s.want(200, "POST", "/v2/ListWorkers?node=self", m{})
-		if text := string(a.body); strings.Contains(text, `"lifecycle"`) && strings.Contains(text, "last completed") {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no first run: %s", a.body)
-		}
-	}
+	require.Eventually(t, "a completed lifecycle run", func() error {
+		text := string(s.want(200, "POST", "/v2/ListWorkers?node=self", m{}).body)
+		return require.That(strings.Contains(text, `"lifecycle"`) && strings.Contains(text, "last completed"), "the workers are %s", text)
+	}, require.Within(20*time.Second))
 	s.want(200, "POST", "/v2/SetWorkerVariable?node=self", m{"variable": "lifecycle-interval", "value": "off"})
 	if a := s.want(200, "POST", "/v2/GetWorkerVariable?node=self", m{"variable": "lifecycle-interval"}); !strings.Contains(string(a.body), `"off"`) {
 		t.Errorf("%s", a.body)

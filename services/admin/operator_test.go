@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -140,13 +141,9 @@ func (s *site) operatedStorage(metaNode, blocksNode *operated) (metaID, blocksID
 	if _, err := s.svc.Bootstrap(s.ctx(), in); err != nil {
 		s.t.Fatal(err)
 	}
-	limit := s.ctx()
-	for s.want(200, "GET", "/v2/GetClusterHealth", nil).json["status"] != "healthy" {
-		if limit.Err() != nil {
-			s.t.Fatal("never healthy")
-		}
-		time.Sleep(20 * time.Millisecond) // presence is asked for by polling
-	}
+	require.Until(s.t, "a healthy cluster", func() bool {
+		return s.want(200, "GET", "/v2/GetClusterHealth", nil).json["status"] == "healthy"
+	}, require.Within(30*time.Second))
 	return metaConn.Node(), blocksConn.Node()
 }
 

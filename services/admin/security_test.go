@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -111,12 +112,9 @@ func TestACutOffServerTrustsItsOwnTokenOnly(t *testing.T) {
 	s.token = made
 	s.want(200, "GET", "/v2/ListKeys", nil)
 	s.srv.Shutdown()
-	for limit := s.ctx(); s.call("GET", "/v2/ListKeys", nil).status != http.StatusServiceUnavailable; {
-		if limit.Err() != nil {
-			t.Fatal("the token is still taken")
-		}
-		time.Sleep(100 * time.Millisecond) // it counts as cut off after a while
-	}
+	require.Until(t, "the token is answered with 503", func() bool {
+		return s.call("GET", "/v2/ListKeys", nil).status == http.StatusServiceUnavailable
+	}, require.Within(30*time.Second))
 	s.want(200, "GET", "/metrics", nil)
 	s.want(403, "GET", "/v2/ListBuckets", nil)
 	s.token = token

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
@@ -73,20 +73,16 @@ func TestCorruptIndexIsRepaired(t *testing.T) {
 			damage(t, dir, at)
 		}
 		n = start(t, nats, nil, ctl, dir)
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-			lacks := 0
+		require.Eventually(t, fmt.Sprintf("the corruption at %v is repaired", at), func() error {
+			missing := 0
 			for h, plain := range stored {
 				if got, err := c.Get(t.Context(), h); err != nil || !bytes.Equal(got, plain) {
-					lacks++
+					missing++
 				}
 			}
-			if lacks == 0 && len(n.telemetry.Health.Check(t.Context()).Warnings) == 0 {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("damage at %v: %d of %d blocks are not back", at, lacks, len(stored))
-			}
-		}
+			warnings := n.telemetry.Health.Check(t.Context()).Warnings
+			return require.That(missing == 0 && len(warnings) == 0, "%d of %d blocks are missing, with warnings %v", missing, len(stored), warnings)
+		})
 		operator := nodeapi.Remote{Caller: rpctest.Connect(t, nats, rpc.Options{}), Service: "blocks", Node: id}
 		for h, owner := range ctl.owners {
 			if info, err := operator.BlockInfo(t.Context(), h.String()); err != nil || len(info.Owners) != 1 || info.Owners[0].Key != owner.Key {
@@ -187,15 +183,10 @@ func TestBlocksOfALostFile(t *testing.T) {
 	}
 	await := func(want string) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-			said := fmt.Sprint(n.telemetry.Health.Check(t.Context()).Warnings)
-			if said == "map[]" && want == "" || want != "" && strings.Contains(said, want) {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s, not %q", said, want)
-			}
-		}
+		require.Eventually(t, fmt.Sprintf("the warning %q", want), func() error {
+			got := fmt.Sprint(n.telemetry.Health.Check(t.Context()).Warnings)
+			return require.That(got == "map[]" && want == "" || want != "" && strings.Contains(got, want), "got %s", got)
+		})
 	}
 	for range 2 {
 		n = start(t, nats, nil, ctl, dir)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
@@ -193,13 +194,12 @@ func (c *cluster) count(id object.NodeID, name string) float64 {
 // until waits for something that nothing tells of.
 func (c *cluster) until(what string, is func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(60 * time.Second); !is(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			for _, id := range c.ids {
-				c.t.Logf("node %s: %+v", id, c.all(id))
-			}
-			c.t.Fatalf("never: %s", what)
+	err := require.Poll(c.t.Context(), func() error { return require.That(is(), "see the workers above") }, require.Within(time.Minute))
+	if err != nil {
+		for _, id := range c.ids {
+			c.t.Logf("node %s: %+v", id, c.all(id))
 		}
+		c.t.Fatalf("expected: %s; %v", what, err)
 	}
 }
 

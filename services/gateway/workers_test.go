@@ -17,7 +17,6 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
-	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
 )
 
@@ -42,24 +41,12 @@ func (c *cluster) startGateway(t *testing.T) *Gateway {
 	return gw
 }
 
-// eventually polls until the given condition holds.
-func eventually(t *testing.T, event string, done func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for !done() {
-		if patience.Sleep(ctx, 5*time.Millisecond) != nil {
-			t.Fatalf("timed out waiting until %s", event)
-		}
-	}
-}
-
 // sweep runs the gateway's sweep for orphaned block lists to its end, and returns the worker's
 // status.
 func sweep(t *testing.T, gw *Gateway) nodeapi.Worker {
 	t.Helper()
 	require.NoError(t, gw.workers.sweep.Start())
-	eventually(t, "the sweep ends", func() bool { return !gw.workers.sweep.Running() })
+	require.Until(t, "the sweep ends", func() bool { return !gw.workers.sweep.Running() }, require.Within(2*time.Minute))
 	return gw.workers.sweep.Status()
 }
 
@@ -113,10 +100,10 @@ func TestOnlyTheOldestGatewaySweeps(t *testing.T) {
 	announce(nodeapi.Node{ID: c.conn.Node(), Started: time.Unix(3, 0)})
 	// On an overloaded machine, the newer gateway can fail to discover the older gateway, and then
 	// both run the sweep.
-	eventually(t, "the sweep is left to the older gateway", func() bool {
+	require.Until(t, "the sweep is left to the older gateway", func() bool {
 		putOrphans(t, rows, bucket, 1)
 		return sweep(t, gw).Progress == "left to gateway "+older.String()
-	})
+	}, require.Within(2*time.Minute))
 	if !hasBlockLists(t, rows, bucket) {
 		t.Error("the newer gateway has swept")
 	}
@@ -136,12 +123,12 @@ func TestWorkersOfAGatewayProcess(t *testing.T) {
 			cfg.Process.Telemetry.OpsAddr = ""
 			run(t, func(ctx context.Context) error { return RunProcess(ctx, cfg, "v1.2.3") })
 			var nodes []nodeapi.Node
-			eventually(t, "the gateway is listed", func() bool {
+			require.Until(t, "the gateway is listed", func() bool {
 				var err error
 				nodes, _, err = nodeapi.List(t.Context(), c.conn.NATS(), nodeapi.Quiet)
 				require.NoError(t, err)
 				return len(nodes) > 0
-			})
+			}, require.Within(2*time.Minute))
 			if nodes[0].RequestsOnly != (want == nil) {
 				t.Errorf("announced %+v", nodes[0])
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -40,12 +41,10 @@ func TestTombstonesFromTheFuture(t *testing.T) {
 			}
 		}
 	}
-	for deadline := time.Now().Add(20 * time.Second); metric(t, r, "hangar_meta_forgotten_rows_total") != 20; {
-		if time.Now().After(deadline) {
-			t.Fatal("the markers stay")
-		}
-		time.Sleep(20 * time.Millisecond) // poll for the background collector
-	}
+	require.Eventually(t, "20 dropped tombstones", func() error {
+		got := metric(t, r, "hangar_meta_forgotten_rows_total")
+		return require.That(got == 20, "got %v", got)
+	}, require.Within(20*time.Second))
 	for i := range 20 {
 		if _, err := client(t, nats, c).Put(t.Context(), key(fmt.Sprint(i)), &metaapi.Value{Count: 1}); err != nil {
 			t.Fatalf("a write by the right time: %v", err)
@@ -68,15 +67,10 @@ func TestAbsentNodeIsReported(t *testing.T) {
 	})
 	await := func(what string, is func(string) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // poll for the background collector
-			said := strings.Join(c.running[0].telemetry.Health.Warnings(), "; ")
-			if is(said) {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: it says %q", what, said)
-			}
-		}
+		require.Eventually(t, what, func() error {
+			warnings := strings.Join(c.running[0].telemetry.Health.Warnings(), "; ")
+			return require.That(is(warnings), "the warnings are %q", warnings)
+		})
 	}
 	await("a node is away", func(s string) bool { return strings.Contains(s, "layout remove "+c.nodes[2].String()) })
 	c.start(t, 2)

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -39,7 +39,7 @@ func TestRolledBackNodeExitsWhenAPeerDetectsIt(t *testing.T) {
 	rows := filepath.Join(cfgs[0].Dir, "rows")
 	copied := ageIn(t, rows)
 	old, other := run(t, nats, c, cfgs[0]), run(t, nats, c, cfgs[1])
-	await(t, func() bool {
+	require.Until(t, "the peer records a later state than the copy", func() bool {
 		heard, err := datadir.ReadHeard[uint64](cfgs[1].Dir)
 		return err == nil && heard[old.node] > copied
 	})
@@ -72,16 +72,6 @@ func TestRolledBackNodeExitsWhenAPeerDetectsIt(t *testing.T) {
 	run(t, nats, c, cfgs[0])
 	if err := other.stop(); err != nil {
 		t.Errorf("after an operator has taken the old rows for the newest: %v", err)
-	}
-}
-
-// await polls until the given condition is true, and fails the test after a minute.
-func await(t *testing.T, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("it does not happen")
-		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -143,11 +144,11 @@ func (f *fleet) end(abort bool) {
 // eventually repeats try until it succeeds.
 func (f *fleet) eventually(what string, try func(ctx context.Context) error) {
 	f.t.Helper()
-	awaitProgress(f.t, what, 10*time.Millisecond, func() error {
+	require.Eventually(f.t, what, func() error {
 		ctx, cancel := context.WithTimeout(f.ctx, 10*time.Second)
 		defer cancel()
 		return try(ctx)
-	})
+	}, require.WhileProgressing())
 }
 
 // takeLows fences the epoch before off and writes the low marks down.

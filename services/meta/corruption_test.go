@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
@@ -86,11 +87,10 @@ func TestCorruptNodeIsRepaired(t *testing.T) {
 			t.Errorf("node %d does not tell of its damage", i)
 		}
 		check()
-		for deadline := time.Now().Add(60 * time.Second); metric(t, c.running[i], "hangar_meta_lost_ranges") > 0; time.Sleep(100 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("node %d is not mended: %v", i, c.running[i].telemetry.Health.Check(t.Context()))
-			}
-		}
+		require.Eventually(t, fmt.Sprintf("node %d is repaired", i), func() error {
+			lost := metric(t, c.running[i], "hangar_meta_lost_ranges")
+			return require.That(lost <= 0, "%v ranges are lost: %v", lost, c.running[i].telemetry.Health.Warnings())
+		})
 		c.await(t, n)
 	}
 	check()

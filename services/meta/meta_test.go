@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -294,12 +295,10 @@ func TestOldMarkersAreForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for deadline := time.Now().Add(20 * time.Second); metric(t, r, "hangar_meta_forgotten_rows_total") != 20; {
-		if time.Now().After(deadline) {
-			t.Fatal("the markers stay")
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	require.Eventually(t, "20 dropped tombstones", func() error {
+		got := metric(t, r, "hangar_meta_forgotten_rows_total")
+		return require.That(got == 20, "got %v", got)
+	}, require.Within(20*time.Second))
 	if _, err := rows.Put(ctx, key("0"), &metaapi.Value{Head: []byte("new"), Count: 1}); err != nil {
 		t.Errorf("a write after the row was forgotten: %v", err)
 	}

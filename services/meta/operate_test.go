@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -23,22 +24,14 @@ import (
 // awaitWorker returns once a worker shows that text, in its progress or notes.
 func awaitWorker(t *testing.T, o nodeapi.Operator, name, text string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		all, err := o.Workers(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+	require.Eventually(t, fmt.Sprintf("worker %s reports %q", name, text), func() error {
+		all := require.Value(o.Workers(t.Context()))(t)
 		i := slices.IndexFunc(all, func(w nodeapi.Worker) bool { return w.Name == name })
 		if i < 0 {
 			t.Fatalf("there is no worker %s", name)
 		}
-		if strings.Contains(strings.Join(append(all[i].Notes, all[i].Progress), "\n"), text) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waiting for %q: %+v", text, all[i])
-		}
-	}
+		return require.That(strings.Contains(strings.Join(append(all[i].Notes, all[i].Progress), "\n"), text), "got %+v", all[i])
+	})
 }
 
 // TestStatistics: each replica tells of its tables, of what waits to be collected
@@ -64,18 +57,12 @@ func TestStatistics(t *testing.T) {
 	}
 	for i := range c.nodes {
 		// A write is heard of by a majority at first.
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		require.Eventually(t, fmt.Sprintf("node %d has 6 rows in the tables %v", i, want), func() error {
 			got, err := nodeapi.Remote{Caller: c.peers, Service: "meta", Node: c.nodes[i]}.Statistics(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if r := got.Rows; got.Blocks == nil && r.Rows == 6 && slices.Equal(r.Tables, want) && r.Partitions > 0 && r.DiskBytes > 0 {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("node %d: %+v", i, got.Rows)
-			}
-		}
+			require.NoError(t, err)
+			r := got.Rows
+			return require.That(got.Blocks == nil && r.Rows == 6 && slices.Equal(r.Tables, want) && r.Partitions > 0 && r.DiskBytes > 0, "got %+v", r)
+		})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
@@ -100,13 +101,13 @@ func (c *trio) digests(t testing.TB) (of [3]metaapi.Digest, _ error) {
 // await returns once all nodes hold the same rows, and that many.
 func (c *trio) await(t testing.TB, rows uint64) {
 	t.Helper()
-	awaitProgress(t, "comparing the nodes", 200*time.Millisecond, func() error {
+	require.Eventually(t, "the nodes hold the same rows", func() error {
 		d, err := c.digests(t)
 		if err == nil && (d[0] != d[1] || d[0] != d[2] || d[0].Rows != rows) {
 			return fmt.Errorf("they hold %+v, not %d rows alike", d, rows)
 		}
 		return err
-	})
+	}, require.WhileProgressing())
 }
 
 // each calls f for n rows, some at once.

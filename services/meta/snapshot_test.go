@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/datadir"
@@ -27,13 +28,11 @@ import (
 func operator(t *testing.T, caller rpc.Caller, n object.NodeID) nodeapi.Operator {
 	t.Helper()
 	o := nodeapi.Remote{Caller: caller, Service: "meta", Node: n}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if _, err := o.Statistics(t.Context()); err == nil { // the last of what a node offers
-			return o
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	require.Eventually(t, "the node answers", func() error {
+		_, err := o.Statistics(t.Context()) // a node subscribes to this request last
+		return err
+	})
+	return o
 }
 
 // take makes a snapshot of a node and returns where it is.
@@ -246,15 +245,10 @@ func TestScheduledSnapshots(t *testing.T) {
 	c := newControl()
 	c.set(ringOf(1, node))
 	run(t, nats, c, cfg)
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		all, err := glob.In(cfg.Dir, "snapshots", "*Z")
-		if err != nil || time.Now().After(deadline) {
-			t.Fatalf("%v, %v", all, err)
-		}
-		if len(all) == 1 {
-			return
-		}
-	}
+	require.Eventually(t, "one snapshot", func() error {
+		all := require.Value(glob.In(cfg.Dir, "snapshots", "*Z"))(t)
+		return require.That(len(all) == 1, "got %v", all)
+	}, require.Within(30*time.Second), require.Every(20*time.Millisecond))
 }
 
 // TestSnapshotOfAClusterIsNotJustRestored: where there are other copies the

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 // TestGatewayWorkersHaveTheirPermissions checks that a gateway finds the other gateways, and that
@@ -26,11 +25,12 @@ func TestGatewayWorkersHaveTheirPermissions(t *testing.T) {
 	launch(t, g.environ("gateway", "z1", "HANGAR_S3_ADDR=127.0.0.1:0", "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR="), gateway.RunProcess)
 
 	var found []nodeapi.Node
-	for peer := g.as(t, "gateway"); len(found) == 0; {
-		require.NoError(t, patience.Sleep(ctx, 20*time.Millisecond))
+	peer := g.as(t, "gateway")
+	require.Eventually(t, "the gateway is listed", func() error {
 		found, err = nodeapi.Gateways(ctx, peer.NATS())
 		require.NoError(t, err)
-	}
+		return require.That(len(found) > 0, "the list is empty")
+	}, require.During(ctx))
 	workers, err := nodeapi.Remote{Caller: g.as(t, "admin"), Service: "gateway", Node: found[0].ID}.Workers(ctx)
 	if err != nil || len(workers) == 0 {
 		t.Errorf("workers %+v, %v", workers, err)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/consistency/workload"
 	"hangar.example/hangar.git/tests/harness"
@@ -52,13 +52,13 @@ func TestAbsentReplica(t *testing.T) {
 		wg.Wait()
 	}
 	write("all")
-	await(ctx, t, func() error { // the next scheduled comparison is long after this test
+	require.Eventually(t, "the returned node catches up", func() error { // the next scheduled comparison is long after this test
 		rounds, err := c.Metric(ctx, "blocks-1", "hangar_blocks_compare_rounds_total")
 		if err == nil && rounds == 0 {
 			return errors.New("the first node has not compared its blocks with others")
 		}
 		return err
-	})
+	}, require.During(ctx))
 	if err := c.Signal("blocks-1", child.Pause); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestAbsentReplica(t *testing.T) {
 // awaitRepair waits until all block nodes hold the same number of blocks.
 func awaitRepair(ctx context.Context, t *testing.T, c *fleet.Fleet) {
 	t.Helper()
-	await(ctx, t, func() error {
+	require.Eventually(t, "the repair ends", func() error {
 		var held [3]float64
 		for i := range held {
 			var err error
@@ -109,23 +109,5 @@ func awaitRepair(ctx context.Context, t *testing.T, c *fleet.Fleet) {
 			return fmt.Errorf("the nodes hold %v blocks", held)
 		}
 		return nil
-	})
-}
-
-// await polls until the given check returns nil, and fails the test if ctx ends first.
-func await(ctx context.Context, t *testing.T, wrong func() error) {
-	t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := wrong()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatal(err)
-		}
-	}
+	}, require.During(ctx))
 }

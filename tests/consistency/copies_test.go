@@ -142,12 +142,11 @@ func TestTwoReplicasSurviveOneLoss(t *testing.T) {
 	}
 	require.NoError(d.t, c.Layouts().Copies(ctx, 1))
 	require.NoError(d.t, c.Layouts().Apply(ctx, leave))
-	for down := false; !down; time.Sleep(50 * time.Millisecond) { // until the cluster sees both nodes as down
+	require.Until(d.t, "the cluster sees both nodes as down", func() bool {
 		require.NoError(d.t, c.Layouts().Skip(ctx))
-		l, err := c.Layouts().Get(ctx)
-		require.NoError(d.t, err)
-		down = len(l.Skipped()) == 2 || !l.Changing()
-	}
+		l := require.Value(c.Layouts().Get(ctx))(d.t)
+		return len(l.Skipped()) == 2 || !l.Changing()
+	}, require.During(ctx))
 	require.NoError(d.t, c.Layouts().AwaitStable(ctx))
 	check := func(when string) {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/drills"
@@ -53,7 +54,7 @@ func TestSeveralDisks(t *testing.T) {
 				for _, i := range random.Perm(len(faults)) {
 					t.Logf("%s: fault %d", time.Now().Format(time.TimeOnly), i)
 					faults[i](disks[random.IntN(n)])
-					if err := drills.Poll(2*time.Minute, func() error { return drills.DisksRedundant(server.Admin) }); err != nil {
+					if err := require.Poll(t.Context(), func() error { return drills.DisksRedundant(server.Admin) }, require.Within(2*time.Minute)); err != nil {
 						return err
 					}
 				}

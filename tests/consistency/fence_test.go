@@ -193,25 +193,19 @@ func (r *fenceRun) replacement() (roles []fleet.Role) {
 
 // awaitCopied returns once so many rows are where the change wants them.
 func (r *fenceRun) awaitCopied(rows int64) {
-	for {
-		l, err := r.c.Layouts().Get(r.ctx)
-		var change struct{ Services []struct{ ItemsDone int64 } }
-		if err == nil && l.Changing() {
-			err = json.Unmarshal(l.Change, &change)
-		}
-		require.NoError(r.t, err)
+	require.Eventually(r.t, fmt.Sprint(rows, " copied rows"), func() error {
+		l := require.Value(r.c.Layouts().Get(r.ctx))(r.t)
 		if !l.Changing() {
 			r.t.Fatal("the change has ended already")
 		}
+
+		var change struct{ Services []struct{ ItemsDone int64 } }
+		require.NoError(r.t, json.Unmarshal(l.Change, &change))
 		for _, s := range change.Services {
 			if s.ItemsDone >= rows {
-				return
+				return nil
 			}
 		}
-		select {
-		case <-r.ctx.Done():
-			r.t.Fatal("rows are not copied")
-		case <-time.After(20 * time.Millisecond): // another process
-		}
-	}
+		return fmt.Errorf("got %+v", change)
+	}, require.During(r.ctx), require.Every(20*time.Millisecond))
 }

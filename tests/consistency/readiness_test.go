@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hangar.example/hangar.git/tests/drills"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/fleet"
 )
@@ -40,7 +40,7 @@ func TestEmptyNodeIsNotReady(t *testing.T) {
 		return nil
 	}
 	awaitReady := func(name string) {
-		check(drills.Poll(time.Minute, func() error { return probe(name, http.StatusOK) }))
+		check(require.Poll(t.Context(), func() error { return probe(name, http.StatusOK) }, require.Within(time.Minute)))
 	}
 	var roles []fleet.Role
 	for _, service := range []string{fleet.Meta, fleet.Blocks} {

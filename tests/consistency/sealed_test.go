@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/nemesis"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness"
@@ -103,19 +104,20 @@ func TestOldDataEncryptionUnderFaults(t *testing.T) {
 
 // awaitObjects waits until the test bucket has n objects.
 func awaitObjects(ctx context.Context, admin string, n int) error {
-	for ; ; time.Sleep(200 * time.Millisecond) { // polls another process
+	return require.Poll(ctx, func() error {
 		var bucket struct{ Objects int }
 		err := harness.AdminCallWith(ctx, http.DefaultClient, admin, http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &bucket)
-		if err != nil || bucket.Objects >= n {
-			return err
+		if err != nil {
+			return require.Permanent(err)
 		}
-	}
+		return require.That(bucket.Objects >= n, "got %d objects, want %d", bucket.Objects, n)
+	})
 }
 
 // awaitSealed waits until the secrets are encrypted and one encryption pass over the existing data
 // has ended. A pass may skip uploads that the injected faults interrupted.
 func awaitSealed(ctx context.Context, admin string, n *nemesis.Nemesis) error {
-	for ; ; time.Sleep(200 * time.Millisecond) { // polls another process
+	return require.Poll(ctx, func() error {
 		var status struct {
 			SecretsSealed bool
 			OldData       struct {
@@ -129,8 +131,6 @@ func awaitSealed(ctx context.Context, admin string, n *nemesis.Nemesis) error {
 			n.Say("old data: %+v", status.OldData)
 			return nil
 		}
-		if ctx.Err() != nil {
-			return errors.Join(fmt.Errorf("not sealed: %+v", status), err)
-		}
-	}
+		return errors.Join(fmt.Errorf("not sealed: %+v", status), err)
+	})
 }

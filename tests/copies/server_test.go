@@ -20,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -58,15 +59,8 @@ func attempt(f func()) (err error) {
 
 // await polls another process until the given check succeeds.
 func await(what string, check func() error) {
-	for end, pause := time.Now().Add(3*time.Minute), 10*time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			failf("timeout: %s: %w", what, err)
-		}
-		time.Sleep(pause)
+	if err := require.Poll(context.Background(), check, require.Within(3*time.Minute)); err != nil {
+		failf("expected: %s; %w", what, err)
 	}
 }
 

@@ -189,7 +189,7 @@ func (c *cluster) tornCopy() {
 		before, already := c.layout(), said()
 		c.put(fmt.Sprint("torn-", try), "z")
 		c.restart(c.t, "meta-3", func() { TearJournal(c.t, filepath.Join(c.dir, "meta-3")) })
-		poll(c.t, func() error {
+		require.Eventually(c.t, "meta-3 reports its journal or serves", func() error {
 			if said() > already {
 				return nil
 			}
@@ -222,7 +222,7 @@ func (c *cluster) serves(name string) error {
 // rejoined the layout.
 func (c *cluster) awaitPlace(name, notices string, before layoutState) {
 	c.awaitLog(c.t, name, notices)
-	poll(c.t, func() error {
+	require.Eventually(c.t, "the next layout version", func() error {
 		if now := c.layout(); now.Change != nil || now.LayoutVersion != before.LayoutVersion+1 {
 			return fmt.Errorf("%s has no place in the layout yet: %+v", name, now)
 		}
@@ -286,7 +286,7 @@ func startDev(t *testing.T, dir string, args ...string) *devCluster {
 	p := harness.Run(t, devEnv(), harness.Bin(t, "hangar"), append(devArgs(dir), args...)...)
 	t.Cleanup(p.Stop)
 	c := &devCluster{dir: dir, p: p}
-	poll(t, func() error {
+	require.Eventually(t, "the cluster is ready", func() error {
 		select {
 		case <-p.Done():
 			t.Fatalf("the cluster ended:\n%s", p.Output())
@@ -326,7 +326,7 @@ func (c *devCluster) kill(t *testing.T, name string) (pid int) {
 func (c *devCluster) restart(t *testing.T, name string, meanwhile func()) {
 	t.Helper()
 	pid := c.kill(t, name)
-	poll(t, func() error {
+	require.Eventually(t, "the process exits", func() error {
 		if !strings.Contains(c.p.Output(), fmt.Sprintf("%s (pid %d) exited", name, pid)) {
 			return errors.New(name + " does not end")
 		}
@@ -338,7 +338,7 @@ func (c *devCluster) restart(t *testing.T, name string, meanwhile func()) {
 // await waits until the cluster's /health response contains the given word.
 func (c *devCluster) await(t *testing.T, word string) {
 	t.Helper()
-	poll(t, func() error {
+	require.Eventually(t, "the health changes", func() error {
 		answer, err := ask(t.Context(), c.Admin+"/health")
 		if err == nil && !strings.Contains(answer, word) {
 			err = fmt.Errorf("the cluster's health does not say %q: %s", word, answer)
@@ -350,7 +350,7 @@ func (c *devCluster) await(t *testing.T, word string) {
 // awaitLog waits until a process's log contains the given text.
 func (c *devCluster) awaitLog(t *testing.T, name, words string) {
 	t.Helper()
-	poll(t, func() error {
+	require.Eventually(t, "a log message", func() error {
 		log, err := os.ReadFile(filepath.Join(c.dir, name+".log"))
 		if err == nil && !strings.Contains(string(log), words) {
 			err = fmt.Errorf("%s does not say %q:\n%s", name, words, log)
@@ -363,7 +363,7 @@ func (c *devCluster) awaitLog(t *testing.T, name, words string) {
 func (c *devCluster) awaitForgotten(t *testing.T, markers int) {
 	t.Helper()
 	c.load(t)
-	poll(t, func() error {
+	require.Eventually(t, "the tombstones are dropped", func() error {
 		all := 0
 		for _, p := range c.Processes {
 			if !strings.HasPrefix(p.Name, "meta-") {
@@ -384,5 +384,5 @@ func (c *devCluster) awaitForgotten(t *testing.T, markers int) {
 
 func (c *devCluster) awaitS3(t *testing.T) {
 	t.Helper()
-	poll(t, func() error { _, err := ask(t.Context(), c.S3[0]+"/"); return err })
+	require.Eventually(t, "S3 answers", func() error { _, err := ask(t.Context(), c.S3[0]+"/"); return err })
 }

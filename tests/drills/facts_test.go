@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -80,9 +79,3 @@ func (f *facts) hold(after string) {
 }
 
 func ask(ctx context.Context, url string) (string, error) { return fetch(ctx, http.DefaultClient, url) }
-
-// poll retries f for up to a minute, and fails the test if f never succeeds.
-func poll(t *testing.T, f func() error) {
-	t.Helper()
-	require.NoError(t, Poll(time.Minute, f))
-}

@@ -36,7 +36,7 @@ func TestLostIndexOfBlocks(t *testing.T) {
 		d.do()
 		s.Restart()
 		f.hold(d.what) // a read of a block that is not indexed yet is retried
-		await(t, "end of mending", func() bool {
+		require.Until(t, "the repair ends", func() bool {
 			var status struct{ Warnings []string }
 			s.AdminCall("GET", "/v2/GetClusterStatus", nil, &status)
 			return len(status.Warnings) == 0
@@ -67,13 +67,13 @@ func TestLostIndexInACluster(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(folder, lost)))
 		f.some(lost)
 		f.hold("a node has lost " + lost)
-		await(t, "end of mending", func() bool {
+		require.Until(t, "the repair ends", func() bool {
 			var health struct{ Warnings map[string][]string }
 			said, err := ask(t.Context(), "http://"+node.Ops+"/health")
 			return err == nil && json.Unmarshal([]byte(said), &health) == nil && len(health.Warnings) == 0
 		})
 		if lost != "index" {
-			await(t, "copy of the lost blocks", func() bool { return bytesIn(t, segments) >= before })
+			require.Until(t, "copy of the lost blocks", func() bool { return bytesIn(t, segments) >= before })
 		} else if grown := bytesIn(t, segments) - before; grown > 600_000 { // 400,000 bytes are new objects
 			t.Errorf("%d bytes of blocks were fetched again", grown)
 		}

@@ -50,7 +50,7 @@ func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cl
 			c.takeBack(name)
 		}
 	})
-	poll(t, func() error {
+	require.Eventually(t, "three starts of the admin process", func() error {
 		log, err := os.ReadFile(filepath.Join(c.dir, "admin-1.log"))
 		if starts := strings.Count(string(log), "serving the Admin API"); err == nil && starts < 3 {
 			err = fmt.Errorf("the admin process has served %d times", starts)

@@ -53,7 +53,7 @@ func TestFilesRemovedUnderAServer(t *testing.T) {
 		if strings.HasSuffix(pattern, "/*") {
 			last = filepath.Join(filepath.Dir(last), "MANIFEST")
 		}
-		await(t, last, func() bool { _, err := os.Stat(last); return !errors.Is(err, fs.ErrNotExist) })
+		require.Until(t, last+" is removed", func() bool { _, err := os.Stat(last); return !errors.Is(err, fs.ErrNotExist) })
 		f.some(pattern + " back")
 	}
 	s.Kill()

@@ -84,7 +84,7 @@ func (m *machines) twoMachines() {
 	for _, name := range old {
 		require.NoError(m.t, m.Start(name))
 	}
-	poll(m.t, func() error {
+	require.Eventually(m.t, "the outdated nodes refuse to serve", func() error {
 		if logs := m.Logs(); strings.Count(logs, "this node refuses to serve its outdated rows") < len(old) {
 			return errors.New("not every old node says that it does not serve:\n" + logs)
 		}
@@ -139,7 +139,7 @@ func (m *machines) removeForGood(prefix string) {
 		m.remove(fmt.Sprintf("%s-%d", prefix, i))
 	}
 	m.put(prefix+"-10", "overwritten")
-	poll(m.t, func() error {
+	require.Eventually(m.t, "the tombstones are dropped", func() error {
 		if now := m.forgotten(); now < before+10 {
 			return fmt.Errorf("%v of 10 delete markers are forgotten", now-before)
 		}
@@ -157,7 +157,7 @@ func (m *machines) awaitHeard(node string, by ...string) {
 	require.NoError(m.t, err)
 	id, err := m.member(node).NodeID()
 	require.NoError(m.t, err)
-	poll(m.t, func() error {
+	require.Eventually(m.t, "the peers record a later state", func() error {
 		for _, name := range by {
 			if m.heard(m.member(name), id) <= then {
 				return fmt.Errorf("%s does not remember %s to be newer than its copy", name, node)
@@ -207,7 +207,7 @@ func (m *machines) restore(names ...string) {
 func (m *machines) settle(what, old string) {
 	m.t.Helper()
 	var aside []string
-	poll(m.t, func() (err error) {
+	require.Eventually(m.t, "the outdated node is refilled", func() (err error) {
 		m.hold(what)
 		if aside, err = glob.In(m.member(old).Dir, "before-*"); len(aside) == 0 {
 			return errors.Join(fmt.Errorf("%s: %s has not begun anew", what, old), err)

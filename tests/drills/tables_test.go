@@ -20,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -181,14 +182,14 @@ func TestDamagedTableOfTheOnlyCopy(t *testing.T) {
 	var status struct {
 		Warnings []string `json:"warnings"`
 	}
-	await(t, "warning", func() bool {
+	require.Until(t, "warning", func() bool {
 		s.AdminCall(http.MethodGet, "/v2/GetClusterStatus", nil, &status)
 		return strings.Contains(strings.Join(status.Warnings, "\n"), ".sst")
 	})
 
 	order := map[string]string{"variable": "give-up-lost-rows", "value": time.Now().Add(time.Second).UTC().Format(time.RFC3339)}
 	s.AdminCall(http.MethodPost, "/v2/SetWorkerVariable?node=*", order, nil)
-	await(t, "end of mending", func() bool { return len(warnings(t, "http://"+ops+"/health")) == 0 })
+	require.Until(t, "the repair ends", func() bool { return len(warnings(t, "http://"+ops+"/health")) == 0 })
 	if n, err := listSmall(t.Context(), c); err != nil || n != smallObjects-refused {
 		t.Errorf("%d objects are listed after %d of %d were given up: %v", n, refused, smallObjects, err)
 	}
@@ -222,7 +223,7 @@ func TestDamagedTableHeals(t *testing.T) {
 	}
 	rows := filepath.Join(cluster.Dir, node.Name, "rows")
 	cluster.Signal(node.Name, syscall.SIGKILL) // the restart flushes the node's memtable to table files
-	await(t, "tables", func() bool { _, size := findTable(rows); return size > 0 })
+	require.Until(t, "tables", func() bool { _, size := findTable(rows); return size > 0 })
 	CorruptTable(t, rows)
 	if refused := readSmall(t, c); refused > 0 {
 		t.Errorf("%d objects are refused", refused)
@@ -230,19 +231,9 @@ func TestDamagedTableHeals(t *testing.T) {
 	if n, err := listSmall(t.Context(), c); err != nil || n != smallObjects {
 		t.Errorf("%d of %d objects are listed: %v", n, smallObjects, err)
 	}
-	poll(t, func() error { _, err := ask(t.Context(), "http://"+node.Ops+"/health"); return err }) // the node listens again
-	await(t, "mending", func() bool { return len(warnings(t, "http://"+node.Ops+"/health")) == 0 })
+	require.Eventually(t, "the node listens again", func() error { _, err := ask(t.Context(), "http://"+node.Ops+"/health"); return err })
+	require.Until(t, "the repair ends", func() bool { return len(warnings(t, "http://"+node.Ops+"/health")) == 0 })
 	if refused := readSmall(t, c); refused > 0 {
 		t.Errorf("%d objects are refused in the end", refused)
-	}
-}
-
-// await polls other processes until the given condition holds.
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s in a minute", what)
-		}
 	}
 }

@@ -7,11 +7,11 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -70,12 +70,10 @@ func TestAdminLooksIntoWhatIsStored(t *testing.T) {
 		}
 		inspected.Versions = nil
 	}
-	for look(); bucket.UnfinishedMultipartUploads != 1; look() {
-		if ctx.Err() != nil {
-			t.Fatalf("%+v", bucket)
-		}
-		time.Sleep(50 * time.Millisecond) // counters follow, and tell nobody
-	}
+	require.Eventually(t, "one unfinished multipart upload", func() error {
+		look()
+		return require.That(bucket.UnfinishedMultipartUploads == 1, "got %+v", bucket)
+	}, require.During(ctx))
 	var cleaned struct{ UploadsDeleted int }
 	s.AdminCall("POST", "/v2/CleanupIncompleteUploads", anyJSON{"bucketId": bucket.ID, "olderThanSecs": 3600}, &cleaned)
 	young := cleaned.UploadsDeleted

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
@@ -138,7 +139,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	attic.refused("run the command where you ran hangar invite", "status")
 	office.must("layout", "config", "--copies", "2")
 	office.must("layout", "apply", "--yes", "--wait")
-	eventually(ctx, t, "the health check of the image", func() error {
+	require.Eventually(t, "the health check of the image", func() error {
 		_, err := attic.command("health", "http://127.0.0.1:3903/health")
 		return err
 	})
@@ -152,7 +153,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	all.check(ctx, kiosk)
 
 	kiosk.run.Kill()
-	eventually(ctx, t, "the kiosk is locked out", func() error {
+	require.Eventually(t, "the kiosk is locked out", func() error {
 		out, err := office.command("machine", "remove", "kiosk", "--lost", "--yes")
 		if err != nil || !strings.Contains(out, "Unreachable: nats-1") {
 			return fmt.Errorf("%w\n%s", err, out)
@@ -160,7 +161,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 		return nil
 	})
 	c.startNATS(c.nats[0])
-	eventually(ctx, t, "nats-1 hears of the removal", func() error {
+	require.Eventually(t, "nats-1 hears of the removal", func() error {
 		b, err := os.ReadFile(filepath.Join(c.nats[0].dir, "door", "machine.json"))
 		if err == nil && !strings.Contains(string(b), `"gone"`) {
 			err = errors.New(string(b))

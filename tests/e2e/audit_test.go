@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -40,18 +38,6 @@ func auditEntries(t *testing.T, endpoint string, flags ...string) (all []audit.E
 		all = append(all, e)
 	}
 	return all
-}
-
-// awaitThat polls until the given condition holds, and fails the test if ctx ends first.
-func awaitThat(t *testing.T, ctx context.Context, what string, so func() bool) {
-	t.Helper()
-	for !so() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("waited in vain: %s", what)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
 }
 
 // behindProxy adds an X-Forwarded-For header to a client's requests.
@@ -148,9 +134,9 @@ func TestAuditOfRequests(t *testing.T) {
 	if _, err := get(ctx, c, "a"); code(err) != "NoSuchKey" {
 		t.Fatal(err)
 	}
-	awaitThat(t, ctx, "the failed request in the log", func() bool {
+	require.Until(t, "the failed request in the log", func() bool {
 		return len(auditEntries(t, cluster.Admin, "--requests", "--failed", "--operation", "GetObject")) == 1
-	})
+	}, require.During(ctx))
 	all := auditEntries(t, cluster.Admin, "--requests", "--operation", "delete", "--who", "192.0.2.7")
 	if len(all) != 1 || all[0].Key != harness.AccessKey || !slices.Equal(all[0].Objects, []audit.Object{{Key: "a"}, {Key: "b"}}) {
 		t.Errorf("deletions: %+v", all)
@@ -158,18 +144,18 @@ func TestAuditOfRequests(t *testing.T) {
 	if all := auditEntries(t, cluster.Admin, "--bucket", "made"); len(all) != 1 || all[0].Operation != "CreateBucket" || all[0].Address != "192.0.2.7" {
 		t.Errorf("changes: %+v", all)
 	}
-	awaitThat(t, ctx, "the backlog in the status", func() bool {
+	require.Until(t, "the backlog in the status", func() bool {
 		return regexp.MustCompile(`audit-requests +webhook:siem +[1-9].*503`).MatchString(operate(t, cluster.Admin, "events", "status"))
-	})
+	}, require.During(ctx))
 	mu.Lock()
 	down = false
 	mu.Unlock()
 	for _, want := range []string{`"log":"audit-changes"`, `"name":"PutObject","bucket":"` + harness.Bucket + `","object":"a"`, `{"objectName":"b"}`, `"error":"NoSuchKey"`} {
-		awaitThat(t, ctx, want+" at the target", func() bool {
+		require.Until(t, want+" at the target", func() bool {
 			mu.Lock()
 			defer mu.Unlock()
 			return strings.Contains(heard, want)
-		})
+		}, require.During(ctx))
 	}
 }
 
@@ -302,7 +288,7 @@ func TestAuditOfSignIns(t *testing.T) {
 			t.Fatalf("%s %s: %s", c.path, c.body, resp.Status)
 		}
 	}
-	awaitThat(t, ctx, "the last entry", func() bool { return len(auditEntries(t, s.Admin, "--operation", "ListBuckets")) > 0 })
+	require.Until(t, "the last entry", func() bool { return len(auditEntries(t, s.Admin, "--operation", "ListBuckets")) > 0 }, require.During(ctx))
 	var got []string
 	for _, e := range auditEntries(t, s.Admin, "--who", "127.0.0.1")[1:] {
 		got = append(got, e.Operation+" "+cmp.Or(e.Key, e.Name)+" "+e.Error)

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // TestLogsOfRefusalsAndCopies checks that each denied change by an authenticated caller is audited
@@ -36,21 +38,21 @@ func TestLogsOfRefusalsAndCopies(t *testing.T) {
 	}
 
 	var refused []string
-	awaitThat(t, s.ctx, "the last refusal is stored", func() bool {
+	require.Until(t, "the last refusal is stored", func() bool {
 		refused = nil
 		for _, e := range auditEntries(t, s.Admin, "--failed", "--who", eve.AccessKeyID) {
 			refused = append(refused, e.Operation)
 		}
 		return slices.Contains(refused, "remove-user")
-	})
+	}, require.During(s.ctx))
 	if slices.Sort(refused); !slices.Equal(refused, []string{"CreateBucket", "DeleteBucket", "PutBucketPolicy", "remove-user"}) {
 		t.Errorf("refused changes: %q", refused)
 	}
-	awaitThat(t, s.ctx, "the copy is in the log of its source", func() bool {
+	require.Until(t, "the copy is in the log of its source", func() bool {
 		_, listing := s.must(s.signed(minioRoot, http.MethodGet, s.S3+"/logs", ""))
 		return slices.ContainsFunc(regexp.MustCompile(`l/[-0-9A-F]+`).FindAllString(listing, -1), func(key string) bool {
 			_, lines := s.must(s.signed(minioRoot, http.MethodGet, s.S3+"/logs/"+key, ""))
 			return strings.Contains(lines, " REST.COPY.OBJECT_GET original ")
 		})
-	})
+	}, require.During(s.ctx))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -84,16 +85,14 @@ func TestPresignedRefusals(t *testing.T) {
 	if status, body := fetch(t, ctx, http.MethodDelete, url); status != 403 || !strings.Contains(body, "SignatureDoesNotMatch") {
 		t.Errorf("DELETE with a URL for GET: %d %s", status, body)
 	}
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	require.Until(t, "the URL expires", func() bool {
 		status, body := fetch(t, ctx, http.MethodGet, expiring)
-		if status == 403 && strings.Contains(body, "<Code>AccessDenied</Code>") {
-			break
+		expired := status == 403 && strings.Contains(body, "<Code>AccessDenied</Code>")
+		if !expired && status != 200 {
+			t.Fatalf("an expiring URL: got %d %s, want 200 or AccessDenied", status, body)
 		}
-		if status != 200 || time.Now().After(deadline) {
-			t.Fatalf("an expired URL: %d %s", status, body)
-		}
-		time.Sleep(100 * time.Millisecond) // the server's clock is what is awaited
-	}
+		return expired
+	}, require.Within(10*time.Second))
 }
 
 // TestLinksByClients: what the AWS SDK for Python signs, by both versions and for a

@@ -161,16 +161,10 @@ func TestBackup(t *testing.T) {
 	}
 	// Kill the first backup while it copies. The next backup must resume the copy.
 	killed := harness.Run(t, []string{"HANGAR_ADMIN_ENDPOINT=" + old.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, harness.Bin(t, "hangar"), "backup", place, "--new")
-	for begun := false; !begun; time.Sleep(time.Millisecond) { // polls the backup process's files
-		blocks, err := glob.In(place, "blocks", "*", "*")
-		require.NoError(t, err)
-		select {
-		case <-killed.Done():
-			begun = true
-		default:
-			begun = len(blocks) > 0
-		}
-	}
+	require.Until(t, "the backup writes a block or exits", func() bool {
+		blocks := require.Value(glob.In(place, "blocks", "*", "*"))(t)
+		return len(blocks) > 0 || killed.Exited()
+	}, require.During(harness.Context(t)), require.Every(time.Millisecond))
 	killed.Kill()
 	hangarOn(t, old, 0, "backup", place, "--new")
 	first := everything(ctx, t, c, harness.Bucket)

@@ -72,7 +72,7 @@ func TestClockJumpOnOneServerDeletesNothing(t *testing.T) {
 	s.Restart()
 	hangarOn(t, s, 1, "worker", "set", "confirm-date", time.Now().Format(time.DateOnly))
 	hangarOn(t, s, 0, "repair", "lifecycle", "--wait")
-	awaitThat(t, ctx, "health reports the jump", func() bool { return strings.Contains(hangarOn(t, s, 0, "health"), "jumped forwards by 3650 days") })
+	require.Until(t, "health reports the jump", func() bool { return strings.Contains(hangarOn(t, s, 0, "health"), "jumped forwards by 3650 days") }, require.During(ctx))
 	if _, err := get(ctx, c, *key); err != nil {
 		t.Errorf("the object has expired early: %v", err)
 	}
@@ -128,7 +128,7 @@ func TestExpiryNeedsAMajorityOfClocks(t *testing.T) {
 		t.Fatalf("one clock of two is ahead, and %d of %d objects are left", n, objects)
 	}
 	rewrite(t, clockA, "60h")
-	awaitThat(t, ctx, "the objects expire", func() bool { return left() == 0 })
+	require.Until(t, "the objects expire", func() bool { return left() == 0 }, require.During(ctx))
 }
 
 func TestControlRestoreDoesNotLockOutAllData(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -56,12 +57,10 @@ func TestClusterSurvivesANodeOfEach(t *testing.T) {
 		Status  string
 		Reasons []string
 	}
-	for deadline := time.Now().Add(20 * time.Second); health.Status != "degraded"; {
-		if err := harness.AdminCall(c.Admin, "GET", "/v2/GetClusterHealth", nil, &health); err != nil || time.Now().After(deadline) {
-			t.Fatalf("health is %+v, %v", health, err)
-		}
-		time.Sleep(100 * time.Millisecond) // polls another process
-	}
+	require.Eventually(t, "degraded health", func() error {
+		require.NoError(t, harness.AdminCall(c.Admin, "GET", "/v2/GetClusterHealth", nil, &health))
+		return require.That(health.Status == "degraded", "got %+v", health)
+	}, require.Within(20*time.Second))
 	// An order reaches the others, and is awaited there.
 	repair := harness.Run(t, nil, harness.Bin(t, "hangar"), "--data", c.Dir, "repair", "tables", "--wait")
 	if exit, err := repair.Wait(time.Minute); err != nil || exit != 6 || strings.Count(repair.Output(), "ordered") != 2 || !strings.Contains(repair.Output(), "Done") {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os/exec"
@@ -134,19 +135,16 @@ func TestConsoleRestoresFiles(t *testing.T) {
 	}
 	is := func(want string) {
 		t.Helper()
-		for ctx := harness.Context(t); ; time.Sleep(50 * time.Millisecond) { // polls another process
+		ctx := harness.Context(t)
+		require.Eventually(t, fmt.Sprintf("%s has the content %q", key, want), func() error {
 			out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: &bucket, Key: &key})
-			if err == nil {
-				b, err := io.ReadAll(out.Body)
-				require.NoError(t, errors.Join(err, out.Body.Close()))
-				if string(b) == want {
-					return
-				}
+			if err != nil {
+				return err
 			}
-			if ctx.Err() != nil {
-				t.Fatalf("it is not %q: %v", want, err)
-			}
-		}
+			b, err := io.ReadAll(out.Body)
+			require.NoError(t, errors.Join(err, out.Body.Close()))
+			return require.That(string(b) == want, "got %q", b)
+		}, require.During(ctx))
 	}
 	p := openConsole(t, s)
 	p.script(`location.hash = '#/buckets/` + bucketID(t, s, bucket) + `/files/letters%2F'`)
@@ -291,9 +289,10 @@ func TestConsoleMovesNodes(t *testing.T) {
 		send(attic, 'drop');
 		send(node, 'dragend');`)
 	var l struct{ StagedRoleChanges []struct{ Zone string } }
-	for ctx := harness.Context(t); len(l.StagedRoleChanges) < 2 && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) { // polls another process
+	require.Eventually(t, "two staged changes", func() error {
 		require.NoError(t, harness.AdminCall(s.Admin, "GET", "/v2/GetClusterLayout", nil, &l))
-	}
+		return require.That(len(l.StagedRoleChanges) >= 2, "got %+v", l.StagedRoleChanges)
+	}, require.During(harness.Context(t)))
 	if len(l.StagedRoleChanges) != 2 || l.StagedRoleChanges[0].Zone != "attic" || l.StagedRoleChanges[1].Zone != "attic" {
 		t.Errorf("staged: %+v", l.StagedRoleChanges)
 	}

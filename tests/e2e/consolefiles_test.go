@@ -163,20 +163,20 @@ func (f consoleFiles) audit() {
 	r.Header.Set("X-Forwarded-For", "192.0.2.7")
 	f.must(r)
 	var entries struct{ Entries []audit.Entry }
-	awaitThat(f.t, f.ctx, "the audit entry of the upload", func() bool {
+	require.Until(f.t, "the audit entry of the upload", func() bool {
 		require.NoError(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/ListAuditEntries?log=requests&who="+id, nil, &entries))
 		return len(entries.Entries) > 0
-	})
+	}, require.During(f.ctx))
 	if e := entries.Entries[0]; e.Operation != "PutObject" || e.Name != "ada" || e.Key != "" || e.Via != audit.ViaConsole || e.Address != "192.0.2.7" {
 		f.t.Errorf("the upload is audited as %+v", e)
 	}
 	if link := ada.share(harness.Bucket, "audited"); !strings.Contains(link, "Credential=token-"+id) {
 		f.t.Errorf("the link is not signed with the token's key: %s", link)
 	}
-	awaitThat(f.t, f.ctx, "the audit entry of the link", func() bool {
+	require.Until(f.t, "the audit entry of the link", func() bool {
 		require.NoError(f.t, harness.AdminCall(f.Admin, http.MethodGet, "/v2/ListAuditEntries?operation=PresignURL&who="+id, nil, &entries))
 		return len(entries.Entries) > 0
-	})
+	}, require.During(f.ctx))
 }
 
 func (f consoleFiles) revocation() {

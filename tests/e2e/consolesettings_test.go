@@ -76,7 +76,7 @@ func TestConsoleBucketSettings(t *testing.T) {
 	b.Visit("Admin tokens")
 	b.Shows("file access of HANGAR_ADMIN_TOKEN")
 	b.CheckLayout("tokens")
-	awaitThat(t, ctx, "the audit entry of the refusal", func() bool { return len(auditEntries(t, s.Admin, "--operation", "CreateBucket", "--failed")) > 0 })
+	require.Until(t, "the audit entry of the refusal", func() bool { return len(auditEntries(t, s.Admin, "--operation", "CreateBucket", "--failed")) > 0 }, require.During(ctx))
 	b.Visit("Audit log")
 	b.Shows("BucketAlreadyExists")
 	b.CheckLayout("audit")

@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -128,13 +129,10 @@ func TestSpaceReturns(t *testing.T) {
 	if before < 30<<20 {
 		t.Fatalf("segments take %d bytes after 98 MiB were written: the test looks in the wrong place", before)
 	}
-	deadline := time.Now().Add(time.Minute)
-	for segmentBytes(t, s.Dir) > 40<<20 {
-		if time.Now().After(deadline) {
-			t.Fatalf("segments take %d bytes, before collection %d; 3 MiB are live", segmentBytes(t, s.Dir), before)
-		}
-		time.Sleep(100 * time.Millisecond) // watches files of another process
-	}
+	require.Eventually(t, "3 MiB of live data take at most 40 MiB", func() error {
+		got := segmentBytes(t, s.Dir)
+		return require.That(got <= 40<<20, "segments take %d bytes, and %d before the collection", got, before)
+	}, require.Within(time.Minute))
 	b, err := get(ctx, c, "space/9")
 	if err != nil || !bytes.Equal(b, content(29, 3<<20)) {
 		t.Fatalf("the live object: %d bytes, %v", len(b), err)
@@ -167,24 +165,16 @@ func fullShows(t *testing.T, s *harness.Server) {
 		Reasons []string
 	}
 	said := ""
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) { // admin lists nodes every second
-		resp, err := http.Get(s.Admin + "/health")
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if err != nil {
-			t.Fatal(err)
-		}
+	require.Eventually(t, "health reports that writes are refused", func() error {
+		resp := require.Value(http.Get(s.Admin + "/health"))(t)
+		defer resp.Body.Close()
+		b := require.Value(io.ReadAll(resp.Body))(t)
 		s.AdminCall("GET", "/v2/GetClusterHealth", nil, &h)
+
 		said = fmt.Sprintf("%s: %s; %+v", resp.Status, b, h)
-		if resp.StatusCode == http.StatusOK && bytes.HasPrefix(b, []byte("Hangar serves reads and refuses writes\n")) && h.Status == "unavailable" && strings.Contains(said, "MiB") &&
-			strings.Contains(fmt.Sprint(h.Reasons), "refuses writes") {
-			return
-		}
-	}
-	t.Errorf("on a full disk health says %s", said)
+		return require.That(resp.StatusCode == http.StatusOK && bytes.HasPrefix(b, []byte("Hangar serves reads and refuses writes\n")) &&
+			h.Status == "unavailable" && strings.Contains(said, "MiB") && strings.Contains(fmt.Sprint(h.Reasons), "refuses writes"), "got %s", said)
+	})
 }
 
 // filling is objects of one size that were written until the disk was full.
@@ -267,14 +257,10 @@ func TestDiskFull(t *testing.T) {
 	s.RestartFailing()
 	for _, f := range all {
 		// A quarter of what was stored fits again, though not all at once.
-		for i := 0; i < f.stored/4; i++ {
-			err := put(ctx, c, fmt.Sprint("again/", f.key(i)), content(uint64(i), f.size))
-			for ; err != nil && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) { // another process makes room
-				err = put(ctx, c, fmt.Sprint("again/", f.key(i)), content(uint64(i), f.size))
-			}
-			if err != nil {
-				t.Fatalf("writing after %d of %d objects were deleted: %v", f.stored/third, f.stored, err)
-			}
+		for i := range f.stored / 4 {
+			require.Eventually(t, "writes succeed after the deletions", func() error {
+				return put(ctx, c, fmt.Sprint("again/", f.key(i)), content(uint64(i), f.size))
+			}, require.During(ctx))
 		}
 		f.check(ctx, t, c, third)
 	}

@@ -15,12 +15,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -98,13 +98,10 @@ func (l *listener) of(key string) (all []record) {
 // await waits for at least n events of a key, and returns them.
 func (l *listener) await(t *testing.T, ctx context.Context, key string, n int) []record {
 	t.Helper()
-	for len(l.of(key)) < n {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("of %s there were %d events, want %d: %+v", key, len(l.of(key)), n, l.of(key))
-		case <-time.After(20 * time.Millisecond): // polls another process
-		}
-	}
+	require.Eventually(t, fmt.Sprintf("%d events for %s", n, key), func() error {
+		got := l.of(key)
+		return require.That(len(got) >= n, "got %+v", got)
+	}, require.During(ctx))
 	return l.of(key)
 }
 
@@ -315,22 +312,15 @@ func TestEventsOutliveProcesses(t *testing.T) {
 // unacknowledged writes may come in between.
 func (l *listener) awaitOrder(t *testing.T, ctx context.Context, key string, etags []string) {
 	t.Helper()
-	for {
+	require.Eventually(t, fmt.Sprintf("events for %s in the order %v", key, etags), func() error {
 		left := etags
 		for _, e := range l.of(key) {
 			if len(left) > 0 && e.S3.Object.ETag == left[0] {
 				left = left[1:]
 			}
 		}
-		if len(left) == 0 {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("of %s these writes were not heard of, or not in their order: %v of %v; heard %+v", key, left, etags, l.of(key))
-		case <-time.After(20 * time.Millisecond): // polls another process
-		}
-	}
+		return require.That(len(left) == 0, "%v are missing from %+v", left, l.of(key))
+	}, require.During(ctx))
 }
 
 // victims returns the names of a gateway, two metadata nodes and the admin process, which sends the

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -52,15 +53,10 @@ func newSharingRig(t testing.TB) *sharingRig {
 // awaitActive waits until the number of active requests satisfies the given condition.
 func awaitActive(t testing.TB, s *harness.Server, done func(active float64) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) { // polls another process
+	require.Eventually(t, "the number of active requests changes", func() error {
 		active := metric(t, s, "hangar_s3_requests_active")
-		if done(active) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%v requests are under way", active)
-		}
-	}
+		return require.That(done(active), "%v are active", active)
+	}, require.Within(2*time.Minute))
 }
 
 // occupy opens slowConnections connections, of which two thirds upload and the rest download one

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -23,7 +24,7 @@ func TestStoppedGatewayIsNotListedAsDown(t *testing.T) {
 	}
 	awaitGateways := func(want map[string]bool) {
 		t.Helper()
-		eventually(ctx, t, fmt.Sprint("the gateways are ", want), func() error {
+		require.Eventually(t, fmt.Sprint("the gateways are ", want), func() error {
 			var status adminv2.ClusterStatus
 			if err := harness.AdminCall(cluster.Admin, http.MethodGet, "/v2/GetClusterStatus", nil, &status); err != nil {
 				return err

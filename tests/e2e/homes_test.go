@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
 )
@@ -50,16 +51,7 @@ func (h *home) launch(cmd *exec.Cmd) {
 // await waits until the server has printed the given text.
 func (h *home) await(what string) {
 	h.t.Helper()
-	for end := time.Now().Add(time.Minute); !strings.Contains(h.run.Output(), what); time.Sleep(20 * time.Millisecond) { // polls the output of another process
-		select {
-		case <-h.run.Done():
-			h.t.Fatalf("%s has ended:\n%s", h.Name(), h.run.Output())
-		default:
-		}
-		if time.Now().After(end) {
-			h.t.Fatalf("%s does not say %q:\n%s", h.Name(), what, h.run.Output())
-		}
-	}
+	h.run.AwaitOutput(what)
 }
 
 // command runs a hangar command to completion, and returns its output.
@@ -88,7 +80,7 @@ func (h *home) must(args ...string) string {
 func (h *home) awaitControlHosts(ctx context.Context, n int) {
 	h.t.Helper()
 	h.says(ctx, "buckets, keys and layout", n, "machine", "list")
-	eventually(ctx, h.t, "the control state is copied", func() error {
+	require.Eventually(h.t, "the control state is copied", func() error {
 		if out, _ := h.command("status"); !strings.Contains(out, "STORES") && n > 1 || strings.Contains(out, "still being copied") {
 			return errors.New(out)
 		}
@@ -126,7 +118,7 @@ func TestMachinesJoinByInvitation(t *testing.T) {
 		for _, h := range at {
 			for key, want := range map[string][]byte{"small": small, "large": large} {
 				// Objects on a machine that has just started become readable after a short delay.
-				eventually(ctx, t, when+", "+key+" at "+h.Name(), func() error {
+				require.Eventually(t, when+", "+key+" at "+h.Name(), func() error {
 					got, err := get(ctx, h.s3(), key)
 					if err == nil && !bytes.Equal(got, want) {
 						err = fmt.Errorf("%d bytes are not as they were stored", len(got))
@@ -185,7 +177,7 @@ func TestMachinesJoinByInvitation(t *testing.T) {
 	same("the first is gone", b, c)
 	c.makesBucket(ctx)
 	// Machine b may learn of the new leader of the control state later than machine c.
-	eventually(ctx, t, "a write at b", func() error { return put(ctx, b.s3(), "small", content(3, 100)) })
+	require.Eventually(t, "a write at b", func() error { return put(ctx, b.s3(), "small", content(3, 100)) })
 }
 
 // nodes returns the ids of the machine's metadata node and block node.
@@ -200,20 +192,6 @@ func (h *home) nodes() (ids []string) {
 		ids = append(ids, words[len(words)-1])
 	}
 	return ids
-}
-
-// eventually retries the given function until it succeeds, for up to a minute.
-func eventually(ctx context.Context, t *testing.T, what string, do func() error) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) { // polls other processes
-		err := do()
-		if err == nil {
-			return
-		}
-		if ctx.Err() != nil || time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
 }
 
 // TestMachinesLeave kills one of three machines, removes it as lost, and replaces it with a fourth
@@ -237,7 +215,7 @@ func TestMachinesLeave(t *testing.T) {
 	}
 	there := func(at *home) {
 		t.Helper()
-		eventually(ctx, t, "the object at "+at.Name(), func() error {
+		require.Eventually(t, "the object at "+at.Name(), func() error {
 			got, err := get(ctx, at.s3(), "large")
 			if err == nil && !bytes.Equal(got, large) {
 				err = errors.New("it is not as it was stored")
@@ -248,7 +226,7 @@ func TestMachinesLeave(t *testing.T) {
 	a.awaitControlHosts(ctx, 3)
 
 	c.run.Kill()
-	eventually(ctx, t, "c is locked out", func() error {
+	require.Eventually(t, "c is locked out", func() error {
 		out, err := a.command("machine", "remove", c.Name(), "--lost", "--yes")
 		if err != nil || !strings.Contains(out, "locked out") {
 			return fmt.Errorf("%w\n%s", err, out)
@@ -266,7 +244,7 @@ func TestMachinesLeave(t *testing.T) {
 	cmd = exec.Command(harness.Bin(t, "hangar"), append(line, "--data", d.dir)...)
 	cmd.Env = []string{}
 	d.launch(cmd)
-	eventually(ctx, t, "d begins to join", func() error {
+	require.Eventually(t, "d begins to join", func() error {
 		_, err := os.Stat(filepath.Join(d.dir, "machine.json"))
 		return err
 	})
@@ -304,7 +282,7 @@ func TestTheFirstOfTwoLeaves(t *testing.T) {
 	b.makesBucket(ctx)
 	b.run.Stop()
 	b.start(nil, "server")
-	eventually(ctx, t, "the object at b", func() error {
+	require.Eventually(t, "the object at b", func() error {
 		got, err := get(ctx, b.s3(), "kept")
 		if err == nil && !bytes.Equal(got, content(2, 100_000)) {
 			err = errors.New("it is not as it was stored")
@@ -317,7 +295,7 @@ func TestTheFirstOfTwoLeaves(t *testing.T) {
 // retried, because the control state may be briefly unavailable after a machine has left.
 func (h *home) makesBucket(ctx context.Context) {
 	h.t.Helper()
-	eventually(ctx, h.t, "a new bucket at "+h.Name(), func() error {
+	require.Eventually(h.t, "a new bucket at "+h.Name(), func() error {
 		_, err := h.s3().CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("later")})
 		return err
 	})
@@ -373,7 +351,7 @@ func TestSurvivorOfTwoMachinesContinues(t *testing.T) {
 	b.start(nil, "server")
 	b.must("layout", "config", "--copies", "1")
 	b.must("machine", "remove", "a", "--lost", "--yes")
-	eventually(ctx, t, "the object at b", func() error {
+	require.Eventually(t, "the object at b", func() error {
 		got, err := get(ctx, b.s3(), "kept")
 		if err == nil && !bytes.Equal(got, content(2, 100_000)) {
 			err = errors.New("it is not as it was stored")

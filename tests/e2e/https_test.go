@@ -47,7 +47,7 @@ func (s *httpsServer) start(env ...string) {
 		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket,
 	}, env...), harness.Bin(s.t, "hangar"), "server", "--data", s.dir)
 	s.t.Cleanup(s.Stop)
-	eventually(s.ctx, s.t, "start", func() error { return containsText(s.Output(), "Ctrl-C stops it") })
+	require.Eventually(s.t, "start", func() error { return containsText(s.Output(), "Ctrl-C stops it") })
 }
 
 func (s *httpsServer) hangar(args ...string) string {
@@ -141,13 +141,13 @@ func TestHTTPSWithADomain(t *testing.T) {
 	env := append(pebbleEnv(pebble, domain+","+site, ""), "HANGAR_SEAL_KEY="+strings.Repeat("5a", 32))
 	s.start(env...)
 	// The command line works while there is no certificate.
-	eventually(s.ctx, t, "warning", func() error { return containsText(s.hangar("status"), "no certificate for "+domain) })
+	require.Eventually(t, "warning", func() error { return containsText(s.hangar("status"), "no certificate for "+domain) })
 	s.hangar("bucket", "alias", harness.Bucket, site)
 	s.hangar("bucket", "website", harness.Bucket, "--allow")
 	close(online)
 
 	conf := &tls.Config{RootCAs: pebble.Roots}
-	eventually(s.ctx, t, "upload", func() error {
+	require.Eventually(t, "upload", func() error {
 		return put(s.ctx, sdkOf(clientOf(s.s3, conf), "https://"+domain), "index.html", []byte("my blog"))
 	})
 	pages := func() error {
@@ -155,11 +155,11 @@ func TestHTTPSWithADomain(t *testing.T) {
 		console, _, consoleErr := fetchPage(s.ctx, clientOf(s.admin, conf), "https://"+domain+"/console/")
 		return errors.Join(blogErr, consoleErr, containsText(blog, "200 OK\nmy blog"), containsText(console, "200 OK"))
 	}
-	eventually(s.ctx, t, "website and console", pages)
+	require.Eventually(t, "website and console", pages)
 
 	s.Kill()
 	s.start(env...)
-	eventually(s.ctx, t, "after a restart", pages)
+	require.Eventually(t, "after a restart", pages)
 	if n := len(pebble.Orders()); n != 2 {
 		t.Errorf("%d orders for two domains", n)
 	}
@@ -195,7 +195,7 @@ func TestTwoGatewaysShareAndRenewACertificate(t *testing.T) {
 	}}
 	var last *x509.Certificate
 	for _, step := range []string{"the first certificate", "the renewed certificate"} {
-		eventually(ctx, t, step, func() error {
+		require.Eventually(t, step, func() error {
 			_, a, errA := fetchPage(ctx, clientOf(s3Addrs[0], conf), "https://"+domain)
 			_, b, errB := fetchPage(ctx, clientOf(s3Addrs[1], conf), "https://"+domain)
 			if err := errors.Join(errA, errB); err != nil {

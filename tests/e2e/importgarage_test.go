@@ -44,17 +44,11 @@ rpc_public_addr = %[8]q
 	g := &garageNode{t, "http://" + addr[0], "http://" + addr[1], "http://" + addr[2]}
 	p := harness.Run(t, nil, program, "-c", dir+"/garage.toml", "server")
 	var status struct{ Nodes []struct{ ID string } }
-	g.await(func() bool { return harness.AdminCall(g.admin, "GET", "/v2/GetClusterStatus", nil, &status) == nil })
+	require.Until(t, "Garage answers", func() bool { return harness.AdminCall(g.admin, "GET", "/v2/GetClusterStatus", nil, &status) == nil }, require.During(harness.Context(t)))
 	g.post("UpdateClusterLayout", `{"roles":[{"id":%q,"zone":"a","capacity":1000000000,"tags":[]}]}`, status.Nodes[0].ID)
 	g.post("ApplyClusterLayout", `{"version":1}`)
 	p.AwaitHealthy(g.admin + "/health")
 	return g
-}
-
-func (g *garageNode) await(done func() bool) {
-	for ctx := harness.Context(g.t); !done(); time.Sleep(20 * time.Millisecond) {
-		require.NoError(g.t, ctx.Err())
-	}
 }
 
 // garageRecord is a key or a bucket.
@@ -167,10 +161,10 @@ func TestImportFromGarage(t *testing.T) {
 		key, value, _ := strings.Cut(item, "=")
 		write(g.k2v, key, value, false)
 	}
-	g.await(func() bool {
+	require.Until(t, "Garage has indexed the items", func() bool {
 		page, err := anna.items(t, g.k2v).ReadIndex(ctx, k2v.IndexQuery{})
 		return err == nil && len(page.Partitions) > 0
-	})
+	}, require.During(harness.Context(t)))
 
 	page, err := os.ReadFile(filepath.Join(harness.Root(t), "docs/operations/garage.md"))
 	require.NoError(t, err)

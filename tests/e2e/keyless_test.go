@@ -41,7 +41,7 @@ func TestAWitnessWithoutTheRootKey(t *testing.T) {
 	s := harness.Start(t, "HANGAR_SEAL_KEY="+newRootKey(t), "HANGAR_CLUSTER_ADDR="+addr)
 	d := &keylessDrill{minioServer: minioServer{s, t, harness.Context(t)}, revoked: madeKey{"GKrevoked0000000000000001", "the-revoked-secret"}}
 	require.NoError(t, put(d.ctx, harness.SDK(s.S3), "diary", []byte("dear diary")))
-	awaitThat(t, d.ctx, "the records are signed", func() bool { return d.status().Authenticated })
+	require.Until(t, "the records are signed", func() bool { return d.status().Authenticated }, require.During(d.ctx))
 	operate(t, s.Admin, "key", "import", d.revoked.ID, d.revoked.Secret)
 	operate(t, s.Admin, "bucket", "allow", harness.Bucket, d.revoked.ID, "--read")
 
@@ -94,7 +94,7 @@ func (d *keylessDrill) triesCommands(line string) {
 	}
 	witness := harness.Run(t, env, harness.Bin(t, "hangar"), "join", line, "--witness", "--data", dir)
 	defer witness.Stop()
-	awaitThat(t, d.ctx, "the witness has joined", func() bool { return strings.Contains(witness.Output(), "Ctrl-C") })
+	require.Until(t, "the witness has joined", func() bool { return strings.Contains(witness.Output(), "Ctrl-C") }, require.During(d.ctx))
 	if !regexp.MustCompile(`S3 endpoint +none`).MatchString(witness.Output()) {
 		t.Errorf("a machine for storage only serves S3:\n%s", witness.Output())
 	}
@@ -160,7 +160,7 @@ func (d *keylessDrill) editsControlState(conn *rpc.Conn) {
 		t.Errorf("a request in the owner's name: %v", err)
 	}
 	for i := range 2 {
-		awaitThat(t, ctx, "two keys, the bucket and the token are reported", func() bool { return len(d.status().Refused) == 4 })
+		require.Until(t, "two keys, the bucket and the token are reported", func() bool { return len(d.status().Refused) == 4 }, require.During(ctx))
 		d.unharmed(d.revoked, madeKey{forged.ID, forged.Secret})
 		if d.succeeds(d.request(http.MethodGet, d.Admin+"/v2/GetKeyInfo?showSecretKey=true&id="+harness.AccessKey, "", "Authorization", "Bearer "+token)) {
 			t.Error("the forged token is shown a secret")

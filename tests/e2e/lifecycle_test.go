@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -113,20 +113,18 @@ func TestLifecycleOfUploads(t *testing.T) {
 // awaitLifecycleRun waits until the admin node has completed a run.
 func awaitLifecycleRun(t *testing.T, s *harness.Server) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	require.Until(t, "a completed lifecycle run", func() bool {
 		var answers struct {
 			Success map[string]map[string]string `json:"success"`
 		}
 		s.AdminCall(http.MethodPost, "/v2/GetWorkerVariable?node=self", map[string]any{"variable": "lifecycle-last-completed"}, &answers)
 		for _, v := range answers.Success {
 			if v["lifecycle-last-completed"] != "never" {
-				return
+				return true
 			}
 		}
-		if time.Now().After(deadline) {
-			t.Fatal("no run of the lifecycle rules")
-		}
-	}
+		return false
+	})
 }
 
 // TestExpiration: objects go on the day that a rule says, and no others.
@@ -159,16 +157,11 @@ func TestExpiration(t *testing.T) {
 	env := s.Env
 	s.Env = append(env[:len(env):len(env)], "HANGAR_TEST_CLOCK_OFFSET=49h")
 	s.Restart()
-	for left := int64(-1); left != 2; {
+	require.Eventually(t, "2 objects are left", func() error {
 		var info struct{ Objects int64 }
 		s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info)
-		left = info.Objects
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%d objects are left", left)
-		case <-time.After(50 * time.Millisecond): // polls another process
-		}
-	}
+		return require.That(info.Objects == 2, "got %d", info.Objects)
+	}, require.During(ctx))
 	s.Stop()
 	s.Env = env // or no signature would do
 	s.Restart()

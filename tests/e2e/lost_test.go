@@ -56,11 +56,11 @@ func wantLost(t *testing.T, s *harness.Server, want ...string) {
 
 func awaitLossInHealth(ctx context.Context, t *testing.T, s *harness.Server, want bool) {
 	t.Helper()
-	awaitThat(t, ctx, "health reflects the lost data", func() bool {
+	require.Until(t, "health reflects the lost data", func() bool {
 		var health json.RawMessage
 		s.AdminCall(http.MethodGet, "/v2/GetClusterHealth", nil, &health)
 		return strings.Contains(string(health), "hangar object lost") == want
-	})
+	}, require.During(ctx))
 	exit := 0
 	if want {
 		exit = 1

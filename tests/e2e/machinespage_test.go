@@ -71,7 +71,7 @@ func (p machinesPage) join(zone string) *harness.Process {
 	}
 	args := append(strings.Fields(command)[1:], "--zone", zone, "--data", p.t.TempDir())
 	machine := harness.Run(p.t, env, harness.Bin(p.t, "hangar"), args...)
-	awaitThat(p.t, p.ctx, zone+" has joined", func() bool { return strings.Contains(machine.Output(), "Ctrl-C") })
+	require.Until(p.t, zone+" has joined", func() bool { return strings.Contains(machine.Output(), "Ctrl-C") }, require.During(p.ctx))
 	return machine
 }
 
@@ -79,7 +79,7 @@ func (p machinesPage) join(zone string) *harness.Process {
 func (p machinesPage) remove(zone string, lost bool) {
 	p.t.Helper()
 	button := `document.querySelector('button[aria-label^="Remove"][aria-label$="(` + zone + `)"]')`
-	awaitThat(p.t, p.ctx, zone+" can be removed", func() bool { return p.script(`const b = `+button+`; b?.click(); return Boolean(b)`) == "true" })
+	require.Until(p.t, zone+" can be removed", func() bool { return p.script(`const b = `+button+`; b?.click(); return Boolean(b)`) == "true" }, require.During(p.ctx))
 	p.shows("The machine is dead or was stolen")
 	p.script(fmt.Sprintf(`document.querySelector('dialog input').checked = %t`, lost))
 	p.press("Next")
@@ -108,16 +108,16 @@ func TestConsoleInvitesAndRemovesAMachine(t *testing.T) {
 	p.shows("Permanently remove")
 	p.checkWidths("removal")
 	p.press("Cancel")
-	awaitThat(t, p.ctx, "a canceled removal leaves nothing staged", func() bool { return len(p.layout().StagedRoleChanges) == 0 })
+	require.Until(t, "a canceled removal leaves nothing staged", func() bool { return len(p.layout().StagedRoleChanges) == 0 }, require.During(p.ctx))
 	p.press("Cancel") // closes the first dialog, which is still open
 
 	p.remove("attic", false)
 	p.press("Remove machine")
-	awaitThat(t, p.ctx, "one machine is left", func() bool {
+	require.Until(t, "one machine is left", func() bool {
 		var list adminv2.Machines
 		return harness.AdminCall(p.server.Admin, http.MethodGet, "/v2/ListMachines", nil, &list) == nil && len(list.Machines) == 1
-	})
-	eventually(p.ctx, t, "the object is intact", func() error {
+	}, require.During(p.ctx))
+	require.Eventually(t, "the object is intact", func() error {
 		got, err := get(p.ctx, harness.SDK(p.server.S3), "kept")
 		if err == nil && string(got) != string(body) {
 			t.Fatal("the object has changed")
@@ -143,7 +143,7 @@ func lockOutDeadMachine(p machinesPage) {
 	p.press("Cancel")
 
 	dead.Kill()
-	eventually(p.ctx, p.t, "the control state accepts changes again", func() error {
+	require.Eventually(p.t, "the control state accepts changes again", func() error {
 		return harness.AdminCall(p.server.Admin, http.MethodPost, "/v2/CreateKey", map[string]string{"name": "probe"}, nil)
 	})
 	p.shows("garage is offline")

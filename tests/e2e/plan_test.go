@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
@@ -63,12 +62,10 @@ func TestCapacityMatchesThePlan(t *testing.T) {
 		require.NoError(t, harness.AdminCall(c.Admin, "POST", "/v2/UpdateClusterLayout", map[string]any{"roles": changes}, nil))
 		require.NoError(t, harness.AdminCall(c.Admin, "POST", "/v2/ApplyClusterLayout", map[string]any{"version": before.Version + 1}, nil))
 		after := read()
-		for ; after.Change != nil || after.Version == before.Version; after = read() {
-			if ctx.Err() != nil {
-				t.Fatalf("%s: the change does not end: %v", want, after.Change)
-			}
-			time.Sleep(50 * time.Millisecond) // polls another process
-		}
+		require.Eventually(t, fmt.Sprintf("the layout change for %s ends", want), func() error {
+			after = read()
+			return require.That(after.Change == nil && after.Version != before.Version, "the change is %v", after.Change)
+		}, require.During(ctx))
 		out, err := exec.Command(harness.Bin(t, "hangar"), append([]string{"plan", "--json"}, strings.Fields(want)...)...).Output()
 		require.NoError(t, err)
 		var planned struct{ UsableBytes int64 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -46,12 +47,10 @@ scrape_configs:
 		t.Fatal(err)
 	}
 	var problem string
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) { // scrapes come when they come
-		if problem = watched(t, "http://"+listen); problem == "" {
-			return
-		}
-	}
-	t.Error(problem)
+	require.Eventually(t, "Prometheus scrapes the cluster", func() error {
+		problem = watched(t, "http://"+listen)
+		return require.That(problem == "", "%s", problem)
+	}, require.Within(30*time.Second))
 }
 
 // watched says what Prometheus has not yet done, or found wrong.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -77,19 +76,13 @@ func startProxy(t *testing.T, addr string, env []string, name string, args ...st
 	t.Helper()
 	p := harness.Run(t, env, name, args...)
 	t.Cleanup(p.Stop)
-	for limit := time.After(time.Minute); ; {
-		if c, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", addr); err == nil {
+	p.Await(name+" listens", func() error {
+		c, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", addr)
+		if err == nil {
 			c.Close()
-			return
 		}
-		select {
-		case <-p.Done():
-			t.Fatalf("%s ended:\n%s", name, p.Output())
-		case <-limit:
-			t.Fatalf("%s does not listen:\n%s", name, p.Output())
-		case <-time.After(20 * time.Millisecond): // polls another process
-		}
-	}
+		return err
+	})
 }
 
 func installedProxy(t *testing.T, name string) string {
@@ -153,21 +146,14 @@ func startTraefik(t *testing.T, config, addr string) {
 	// Traefik listens before it has read the second configuration file, and closes connections until
 	// that file is loaded.
 	early := &http.Client{Transport: &http.Transport{DialContext: harness.DialTo(addr), TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
-	for limit := time.After(time.Minute); ; {
+	require.Eventually(t, "Traefik has loaded its sites", func() error {
 		answer, err := early.Get("https://" + proxyNames[0])
-		if err == nil {
-			answer.Body.Close()
-			if answer.StatusCode != http.StatusNotFound {
-				return
-			}
-			err = errors.New(answer.Status)
+		if err != nil {
+			return err
 		}
-		select {
-		case <-limit:
-			t.Fatalf("Traefik knows no sites: %v", err)
-		case <-time.After(20 * time.Millisecond): // polls another process
-		}
-	}
+		answer.Body.Close()
+		return require.That(answer.StatusCode != http.StatusNotFound, "got %s", answer.Status)
+	})
 }
 
 // useProxy sends the kinds of request that reverse proxies commonly break.

@@ -110,9 +110,7 @@ func TestRotatedKey(t *testing.T) {
 	expect("after the old secret was ended", "", second)
 
 	third := renew("--keep", "3s")
-	for second.uses(ctx, t, s, bucket) == nil && ctx.Err() == nil {
-		time.Sleep(50 * time.Millisecond) // polls another process
-	}
+	require.Until(t, "the secret expires", func() bool { return second.uses(ctx, t, s, bucket) != nil }, require.During(ctx))
 	expect("after the end of the old secret", "SignatureDoesNotMatch", second)
 	expect("after the end of the old secret", "", third)
 

@@ -103,20 +103,13 @@ func (m *moving) agree(after string) {
 	m.t.Helper()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	for limit := time.After(time.Minute); ; {
+	require.Eventually(m.t, "both stores agree after "+after, func() error {
 		want, got := m.ids(m.from), m.ids(m.to)
 		if want == got {
 			want, got = states(m.ctx, m.t, m.from, m.bucket), states(m.ctx, m.t, m.to, m.bucket)
 		}
-		if want == got {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-limit:
-			m.t.Fatalf("after %s MinIO has\n%s\nand Hangar\n%s", after, want, got)
-		}
-	}
+		return require.That(want == got, "MinIO has\n%s\nand Hangar\n%s", want, got)
+	})
 }
 
 // TestMinIOReplicates moves a running MinIO into Hangar with `mc replicate add`.

@@ -214,7 +214,7 @@ func followsHangarsOwnWork(t *testing.T, from, to *side, s *harness.Server) {
 	require.NoError(t, err)
 	env := []string{"HANGAR_ADMIN_ENDPOINT=" + s.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken}
 	harness.Command(t, env, harness.Bin(t, "hangar"), "object", "restore", from.bucket, "restored")
-	eventually(from.ctx, t, "the rule deletes", func() error {
+	require.Eventually(t, "the rule deletes", func() error {
 		s.AdminCall(http.MethodPost, "/v2/LaunchRepairOperation?node=*", map[string]string{"repairType": "lifecycle"}, nil)
 		if keys := from.keys(); keys != "before restored" {
 			return errors.New(keys)
@@ -318,7 +318,7 @@ func TestReplicationBothWays(t *testing.T) {
 		s.Kill()
 		s.Restart()
 	}
-	eventually(a.ctx, t, "status and metrics tell of the cut", func() error {
+	require.Eventually(t, "status and metrics tell of the cut", func() error {
 		out, _ := harness.TryCommand(t, env, harness.Bin(t, "hangar"), "status")
 		if !strings.Contains(out, "bucket photos is not replicated") || metric(t, servers[0], `hangar_replication_waiting_changes\{target="127.0.0.1"\}`) != 8 {
 			return errors.New(out)

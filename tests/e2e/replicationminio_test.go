@@ -9,6 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -86,7 +87,7 @@ func replicatesByMC(t *testing.T, from, to *side, home string) {
 
 	mc("applied", "replicate add minio/"+to.bucket+" --remote-bucket "+remote(from))
 	back := to.put("from-minio", "3")
-	eventually(from.ctx, t, "MinIO's version arrives", func() error {
+	require.Eventually(t, "MinIO's version arrives", func() error {
 		_, err := from.HeadObject(from.ctx, &s3.HeadObjectInput{Bucket: &from.bucket, Key: aws.String("from-minio"), VersionId: back})
 		return err
 	})

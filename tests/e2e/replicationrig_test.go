@@ -259,18 +259,20 @@ func (s *side) await(what string, wanted func(targetStatus) bool) targetStatus {
 func awaitTarget(t testing.TB, admin, bucket, what string, wanted func(targetStatus) bool) (status targetStatus) {
 	t.Helper()
 	var raw json.RawMessage
-	for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) { // polls other processes
-		var all struct{ Targets []targetStatus }
-		if harness.AdminCall(admin, http.MethodGet, "/v2/GetReplicationStatus", nil, &raw) != nil || json.Unmarshal(raw, &all) != nil {
-			continue
+	require.Eventually(t, "the target of "+bucket+" is "+what, func() error {
+		if err := harness.AdminCall(admin, http.MethodGet, "/v2/GetReplicationStatus", nil, &raw); err != nil {
+			return err
 		}
-		for _, status := range all.Targets {
+		var all struct{ Targets []targetStatus }
+		require.NoError(t, json.Unmarshal(raw, &all))
+
+		for _, status = range all.Targets {
 			if slices.Contains(status.Target.GlobalAliases, bucket) && wanted(status) {
-				return status
+				return nil
 			}
 		}
-	}
-	t.Fatalf("the target of %s is not %s: %s", bucket, what, raw)
+		return fmt.Errorf("got %s", raw)
+	}, require.Within(3*time.Minute))
 	return status
 }
 

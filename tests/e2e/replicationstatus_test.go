@@ -53,11 +53,11 @@ func TestReplicationStatusOfObjects(t *testing.T) {
 			}
 			return refuse
 		})
-		awaitThat(t, from.ctx, "one version is copied, and one refused", func() bool {
+		require.Until(t, "one version is copied, and one refused", func() bool {
 			return status(from, "in/old", nil) == "COMPLETED" && status(from, "in/refused", nil) == "FAILED"
-		})
+		}, require.During(from.ctx))
 		w.join()
-		awaitThat(t, from.ctx, "the refused version is copied", func() bool { return status(from, "in/refused", nil) == "COMPLETED" })
+		require.Until(t, "the refused version is copied", func() bool { return status(from, "in/refused", nil) == "COMPLETED" }, require.During(from.ctx))
 		status(to, "in/refused", nil) // fails if the target lacks the object
 	}
 }

@@ -60,7 +60,7 @@ func (u revocable) expireIn(d time.Duration) {
 	u.change("UpdateKey", anyJSON{"expiration": time.Now().Add(d)})
 }
 func (u revocable) awaitRefusal() {
-	awaitThat(u.t, u.ctx, "the secret ends", func() bool { return !u.lists(u.Credentials)() })
+	require.Until(u.t, "the secret ends", func() bool { return !u.lists(u.Credentials)() }, require.During(u.ctx))
 }
 
 var (
@@ -110,10 +110,10 @@ func (u revocable) derive(marker, causality string) map[string]probe {
 			all[kind+": console session"] = u.signsIn(as)
 		}
 	}
-	awaitThat(u.t, u.ctx, "all polls wait", func() bool {
+	require.Until(u.t, "all polls wait", func() bool {
 		_, metrics := u.must(u.request(http.MethodGet, u.Admin+"/metrics", "", "Authorization", "Bearer "+harness.AdminToken))
 		return strings.Contains(metrics, "hangar_k2v_polls_waiting 4\n")
-	})
+	}, require.During(u.ctx))
 	return all
 }
 

@@ -148,7 +148,7 @@ func TestMissingSealKey(t *testing.T) {
 	put("sealed", "with the key")
 	holds("plain", "before")
 	holds("sealed", "with the key")
-	eventually(t.Context(), t, "the key is known", func() error {
+	require.Eventually(t, "the key is known", func() error {
 		var status struct{ SealKeys []string }
 		if s.AdminCall(http.MethodGet, "/v2/GetClusterStatus", nil, &status); len(status.SealKeys) != 1 {
 			return errors.New("it is not yet")

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -49,15 +48,11 @@ type sealStatus struct {
 // awaitSealed waits until all secrets and existing objects are encrypted.
 func awaitSealed(t *testing.T, admin string) (status sealStatus) {
 	t.Helper()
-	for ctx := harness.Context(t); ; time.Sleep(100 * time.Millisecond) { // polls another process
+	require.Eventually(t, "secrets and old data are encrypted", func() error {
 		err := harness.AdminCall(admin, http.MethodGet, "/v2/GetSealStatus", nil, &status)
-		if err == nil && status.SecretsSealed && status.OldData.Finished {
-			return status
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("not sealed: %+v, %v", status, err)
-		}
-	}
+		return require.That(err == nil && status.SecretsSealed && status.OldData.Finished, "got %+v, %v", status, err)
+	}, require.During(harness.Context(t)))
+	return status
 }
 
 // restartWith restarts a server with the given base environment plus the given extra variables.
@@ -98,7 +93,7 @@ func TestSealKeysChange(t *testing.T) {
 		t.Errorf("%d objects and an item, and %+v", len(want), old)
 	}
 	sameObjects(t, "sealed", everything(ctx, t, c, harness.Bucket), want)
-	eventually(ctx, t, "the old secret is gone", func() error { return holds(s.Dir, other.Secret) })
+	require.Eventually(t, "the old secret is gone", func() error { return holds(s.Dir, other.Secret) })
 
 	hangarOn(t, s, 0, "seal", "key", "create", "payroll")
 	python(t, "testdata/boto3_kms.py", append(harness.ClientEnv(home, s.S3), "BUCKET="+harness.Bucket)...)
@@ -183,7 +178,7 @@ func TestRulesMatchEncryptedTags(t *testing.T) {
 	s.Stop()
 	require.NoError(t, os.Remove(filepath.Join(s.Dir, "meta", "work.json"))) // resets the workers' schedules
 	restartWith(s, env, "HANGAR_TEST_CLOCK_OFFSET=49h")
-	eventually(ctx, t, "an object expires", func() error {
+	require.Eventually(t, "an object expires", func() error {
 		var info struct{ Objects int64 }
 		if s.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+harness.Bucket, nil, &info); info.Objects != 1 {
 			return fmt.Errorf("%d objects", info.Objects)
@@ -219,7 +214,7 @@ func TestRootKeyInVault(t *testing.T) {
 	}
 	const allowed = `path "transit/+/hangar" { capabilities = ["update"] }`
 	vault.AwaitHealthy("http://" + addr + "/v1/sys/health")
-	eventually(ctx, t, "Vault has a transit engine", func() error { return order("sys/mounts/transit", map[string]string{"type": "transit"}) })
+	require.Eventually(t, "Vault has a transit engine", func() error { return order("sys/mounts/transit", map[string]string{"type": "transit"}) })
 	require.NoError(t, order("transit/keys/hangar", struct{}{}))
 	policy(allowed)
 	require.NoError(t, order("auth/token/create", map[string]any{"id": "of-hangar", "policies": []string{"hangar"}}))
@@ -241,7 +236,7 @@ func TestRootKeyInVault(t *testing.T) {
 		t.Errorf("while Vault refuses: %v\n%s", err, s.Output())
 	}
 	policy(allowed)
-	eventually(ctx, t, "the key comes without a restart", func() error { _, err := get(ctx, c, "k"); return err })
+	require.Eventually(t, "the key comes without a restart", func() error { _, err := get(ctx, c, "k"); return err })
 
 	vault.Kill()
 	restartWith(s, slices.DeleteFunc(slices.Clone(env), func(e string) bool { return strings.HasPrefix(e, "HANGAR_SEAL") }), "HANGAR_SEAL_KEY="+paper)

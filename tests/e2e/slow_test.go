@@ -22,6 +22,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -132,12 +133,9 @@ func TestStalledClientsAreLetGo(t *testing.T) {
 	if grown := memory(t, s, "VmHWM") - before; grown > 200<<20 {
 		t.Errorf("%d readers that stopped cost %d MiB", readers, grown>>20)
 	}
-	for deadline := time.Now().Add(20 * time.Second); metric(t, s, "hangar_s3_requests_active") > 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("clients that stopped reading are still served")
-		}
-		time.Sleep(50 * time.Millisecond) // polls another process
-	}
+	require.Until(t, "the requests of stalled clients end", func() bool {
+		return metric(t, s, "hangar_s3_requests_active") <= 0
+	}, require.Within(20*time.Second))
 	for _, c := range conns {
 		if n, err := io.Copy(io.Discard, c); n >= int64(len(large)) {
 			t.Errorf("a reader that was cut off got %d bytes, %v", n, err)
@@ -169,12 +167,9 @@ func TestVanishingClientsLeaveNothing(t *testing.T) {
 			}
 			c.Close()
 		}
-		for deadline := time.Now().Add(20 * time.Second); metric(t, s, "hangar_s3_requests_active") > 0; {
-			if time.Now().After(deadline) {
-				t.Fatal("requests of clients that are gone are still served")
-			}
-			time.Sleep(20 * time.Millisecond) // polls another process
-		}
+		require.Until(t, "the requests of disconnected clients end", func() bool {
+			return metric(t, s, "hangar_s3_requests_active") <= 0
+		}, require.Within(20*time.Second))
 	}
 	vanish(40)
 	before := metric(t, s, "go_goroutines")

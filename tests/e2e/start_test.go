@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -46,10 +47,7 @@ func TestFirstStartPrintsHowToUseIt(t *testing.T) {
 	}, harness.Bin(t, "hangar"), "server", "--data", dir)
 	p.AwaitHealthy("http://" + admin + "/health")
 	defer p.Stop()
-	deadline := time.Now().Add(10 * time.Second)
-	for !strings.Contains(p.Output(), "aws ") && time.Now().Before(deadline) {
-		time.Sleep(10 * time.Millisecond) // output of another process
-	}
+	p.AwaitOutput("aws ", require.Within(10*time.Second))
 	out := p.Output()
 	for _, want := range []string{s3, "hangar", "GK", "aws "} {
 		if !strings.Contains(out, want) {
@@ -145,11 +143,9 @@ func TestStartWithoutAFolder(t *testing.T) {
 	}
 	s.RestartFailing()
 	want := filepath.Join(s.Dir, "meta") + " has none of the stored data"
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(s.Output(), want); time.Sleep(10 * time.Millisecond) { // output of another process
-		if time.Now().After(deadline) {
-			t.Fatalf("a start without its metadata does not print %q:\n%s", want, s.Output())
-		}
-	}
+	require.Eventually(t, fmt.Sprintf("a start without metadata prints %q", want), func() error {
+		return require.That(strings.Contains(s.Output(), want), "got:\n%s", s.Output())
+	}, require.Within(10*time.Second))
 }
 
 // TestDefaultBucketOfALaterStart: whoever names one later gets it, for the key

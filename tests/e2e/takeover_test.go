@@ -65,20 +65,14 @@ func (v *minioVolume) startHangar(env ...string) *harness.Process {
 
 func (v *minioVolume) await(p *harness.Process, done func() bool) {
 	v.t.Helper()
-	for !done() {
-		select {
-		case <-p.Done():
-			v.t.Fatalf("the server has ended:\n%s", p.Output())
-		case <-v.ctx.Done():
-			v.t.Fatalf("timeout:\n%s", p.Output())
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+	p.Await("the server reaches the awaited state", func() error {
+		return require.That(done(), "its output is:\n%s", p.Output())
+	}, require.During(v.ctx))
 }
 
 func (v *minioVolume) awaitLog(p *harness.Process, text string) *harness.Process {
 	v.t.Helper()
-	v.await(p, func() bool { return strings.Contains(p.Output(), text) })
+	p.AwaitOutput(text, require.During(v.ctx))
 	return p
 }
 

@@ -21,6 +21,7 @@ import (
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -125,20 +126,17 @@ func (c *spans) named(name string) (found [][]span) {
 func await(t *testing.T, c traces, op string, want ...string) {
 	t.Helper()
 	var problem string
-	for deadline := time.Now().Add(15 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) { // spans come when they come
+	require.Eventually(t, "a complete trace of "+op, func() error {
 		traces := c.named(op)
 		if len(traces) == 0 {
-			problem = "no trace"
-			continue
+			return errors.New("no trace")
 		}
 		if len(traces) > 1 {
-			t.Fatalf("%s made %d traces: %v", op, len(traces), traces)
+			t.Fatalf("%s made %d traces, want one: %v", op, len(traces), traces)
 		}
-		if problem = check(traces[0], op, want); problem == "" {
-			return
-		}
-	}
-	t.Errorf("%s: %s", op, problem)
+		problem = check(traces[0], op, want)
+		return require.That(problem == "", "%s", problem)
+	}, require.Within(15*time.Second))
 }
 
 // check finds what is wrong with a trace: it must have one root, the gateway's,
@@ -326,11 +324,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 		secrets = append(secrets, req.URL.Query().Get("X-Amz-Signature"))
 	}
 	traced := func() string { c.mu.Lock(); defer c.mu.Unlock(); return string(c.raw) }
-	for deadline := time.Now().Add(15 * time.Second); !strings.Contains(traced(), "other"); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("no trace of what was refused came")
-		}
-	}
+	require.Until(t, "a trace of the refused request", func() bool { return strings.Contains(traced(), "other") }, require.Within(15*time.Second))
 	if !strings.Contains(s.Output(), "SignatureDoesNotMatch") {
 		t.Error("the log says nothing of what was refused")
 	}

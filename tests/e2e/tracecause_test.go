@@ -48,7 +48,7 @@ func sendSigned(t *testing.T, service, secret, method, url string, body []byte, 
 // awaitRequest returns the span that has a request id, and the id of its trace.
 func (c *spans) awaitRequest(t *testing.T, id string) (trace string, root span) {
 	t.Helper()
-	eventually(t.Context(), t, "the span of request "+id, func() error {
+	require.Eventually(t, "the span of request "+id, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for trace = range c.traces {
@@ -186,7 +186,7 @@ func TestCollectorKeepsSlowAndContinuedTraces(t *testing.T) {
 		{"decision_wait: 5m", "decision_wait: 2s"}, {"root_received: 10s", "root_received: 1s"}, {"sampling_percentage: 5}", "sampling_percentage: 0}"},
 		{"service:\n", "service:\n  telemetry: {metrics: {level: none}}\n"},
 	}))
-	eventually(t.Context(), t, "the collector starts", func() error { return containsText(collector.Output(), "Everything is ready") })
+	require.Eventually(t, "the collector starts", func() error { return containsText(collector.Output(), "Everything is ready") })
 	s := harness.Start(t, exportTo("http://"+listen)...)
 	require.NoError(t, put(t.Context(), harness.SDK(s.S3), "film", content(1, 64<<20))) // more than socket buffers hold
 	_, header := newTraceparent("01")

@@ -16,6 +16,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -46,7 +47,7 @@ func TestSuccessfulRequestsLeaveNoErrorSpan(t *testing.T) {
 		return
 	}
 	var succeeded [][]span
-	eventually(ctx, t, "the traces arrive", func() error {
+	require.Eventually(t, "the traces arrive", func() error {
 		if succeeded = successfulTraces(c); len(succeeded) < clients*rounds*requestsPerRound {
 			return fmt.Errorf("%d so far", len(succeeded))
 		}
@@ -68,7 +69,7 @@ func TestSuccessfulRequestsLeaveNoErrorSpan(t *testing.T) {
 	if failure, ok := errors.AsType[*awshttp.ResponseError](err); !ok || failure.HTTPStatusCode() != http.StatusServiceUnavailable {
 		t.Fatalf("without metadata nodes: %v", err)
 	}
-	eventually(ctx, t, "the failed request is traced as an error", func() error {
+	require.Eventually(t, "the failed request is traced as an error", func() error {
 		all := slices.Concat(c.named("s3.GetObjectTagging")...)
 		if !slices.ContainsFunc(all, func(s span) bool { return s.failed && s.parent == "" }) {
 			return fmt.Errorf("spans so far: %+v", all)

@@ -42,5 +42,5 @@ func TestVaultTokenIsRenewed(t *testing.T) {
 		t.Errorf("with the expired token: %v", err)
 	}
 	writeFile(t, token, []byte("second\n"))
-	eventually(ctx, t, "the object is readable without a restart", func() error { _, err := get(ctx, c, "k"); return err })
+	require.Eventually(t, "the object is readable without a restart", func() error { _, err := get(ctx, c, "k"); return err })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/tmpfs"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
@@ -29,7 +30,7 @@ func (h *home) found(env ...string) {
 // says waits until a command's output contains the given text exactly the given number of times.
 func (h *home) says(ctx context.Context, text string, times int, args ...string) {
 	h.t.Helper()
-	eventually(ctx, h.t, fmt.Sprintf("hangar %s says %q %d times", strings.Join(args, " "), text, times), func() error {
+	require.Eventually(h.t, fmt.Sprintf("hangar %s says %q %d times", strings.Join(args, " "), text, times), func() error {
 		if out, _ := h.command(args...); strings.Count(out, text) != times {
 			return errors.New(out)
 		}
@@ -45,7 +46,7 @@ type stored map[string][]byte
 func (s stored) add(ctx context.Context, at *home, key string, size int) {
 	at.t.Helper()
 	s[key] = content(uint64(len(s)), size)
-	eventually(ctx, at.t, key+" is written at "+at.Name(), func() error { return put(ctx, at.s3(), key, s[key]) })
+	require.Eventually(at.t, key+" is written at "+at.Name(), func() error { return put(ctx, at.s3(), key, s[key]) })
 }
 
 // check verifies the content of all objects through one machine.
@@ -53,7 +54,7 @@ func (s stored) check(ctx context.Context, at *home) {
 	at.t.Helper()
 	for key, want := range s {
 		var got []byte
-		eventually(ctx, at.t, key+" is read at "+at.Name(), func() (err error) {
+		require.Eventually(at.t, key+" is read at "+at.Name(), func() (err error) {
 			got, err = get(ctx, at.s3(), key)
 			return err
 		})
@@ -76,7 +77,7 @@ func (h *home) blockBytes() (int64, error) {
 // holds waits until the number of bytes on a machine's block node is within the given bounds.
 func (h *home) holds(ctx context.Context, least, most int64) {
 	h.t.Helper()
-	eventually(ctx, h.t, "the blocks on "+h.Name(), func() error {
+	require.Eventually(h.t, "the blocks on "+h.Name(), func() error {
 		n, err := h.blockBytes()
 		if err == nil && (n < least || n > most) {
 			err = fmt.Errorf("%d bytes, want %d to %d", n, least, most)
@@ -138,7 +139,7 @@ func TestTwoSitesAndAWitness(t *testing.T) {
 
 	net.Cut(b.Name(), netns.Everyone)
 	all.add(ctx, a, "while b is away", 2<<20)
-	eventually(ctx, t, "a copy", func() error {
+	require.Eventually(t, "a copy", func() error {
 		_, err := a.s3().CopyObject(ctx, &s3.CopyObjectInput{Bucket: aws.String(harness.Bucket), Key: aws.String("copy"), CopySource: aws.String(harness.Bucket + "/old%20photo")})
 		return err
 	})
@@ -157,7 +158,7 @@ func TestTwoSitesAndAWitness(t *testing.T) {
 		return
 	}
 
-	eventually(ctx, t, "a is locked out", func() error {
+	require.Eventually(t, "a is locked out", func() error {
 		out, err := b.command("machine", "remove", "a", "--lost", "--yes")
 		if err != nil {
 			return fmt.Errorf("%w\n%s", err, out)

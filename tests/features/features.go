@@ -14,7 +14,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -58,7 +57,7 @@ func testReplication(f *fixture) {
 	f.hangar("replicate", "add", f.bucket, "http://"+addr+"/"+harness.Bucket, "--name", "target")
 	objects["new"], _ = f.put("new")
 	for key, content := range objects {
-		require.NoError(f.t, drills.Poll(deliveryTimeout, func() error { return CheckObject(f.ctx, target, harness.Bucket, key, content) }))
+		require.Eventually(f.t, key+" is replicated", func() error { return CheckObject(f.ctx, target, harness.Bucket, key, content) }, require.Within(deliveryTimeout))
 	}
 	f.hangar("replicate", "remove", f.bucket, "target", "--yes")
 }

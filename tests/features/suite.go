@@ -27,7 +27,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -135,7 +134,7 @@ func (f *fixture) getAnonymously(url string, edit func(*http.Request)) (status i
 // awaitPrefixes waits until each prefix matches one of the received strings.
 func (f *fixture) awaitPrefixes(received func() []string, prefixes ...string) {
 	f.t.Helper()
-	require.NoError(f.t, drills.Poll(deliveryTimeout, func() error {
+	require.Eventually(f.t, "all messages are delivered", func() error {
 		got := received()
 		for _, prefix := range prefixes {
 			if !slices.ContainsFunc(got, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
@@ -143,7 +142,7 @@ func (f *fixture) awaitPrefixes(received func() []string, prefixes ...string) {
 			}
 		}
 		return nil
-	}))
+	}, require.Within(deliveryTimeout))
 }
 
 // CheckObject downloads an object, and returns an error unless it has the given content.

@@ -19,6 +19,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/geo"
 	"hangar.example/hangar.git/tests/harness/netns"
@@ -58,17 +59,7 @@ func eventually(t testing.TB, what string, f func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	for {
-		err := f(ctx)
-		if err == nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: %v", what, err)
-		case <-time.After(100 * time.Millisecond): // asks other processes
-		}
-	}
+	require.Eventually(t, what, func() error { return f(ctx) }, require.During(ctx), require.Every(100*time.Millisecond))
 }
 
 // impatient makes a client that shows failures, and soon.

@@ -16,7 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/features"
 )
 
@@ -82,7 +81,7 @@ func TestInPodCertificate(t *testing.T) {
 	config := inPod(t).Client(t).Options().HTTPClient.(*http.Client).Transport.(*http.Transport).TLSClientConfig
 	want, err := io.ReadAll(os.Stdin)
 	require.NoError(t, err)
-	require.NoError(t, drills.Poll(timeout, func() error {
+	require.Eventually(t, "the renewed certificate", func() error {
 		conn, err := tls.Dial("tcp", "hangar:3900", config)
 		require.NoError(t, err)
 		defer conn.Close()
@@ -90,5 +89,5 @@ func TestInPodCertificate(t *testing.T) {
 			return fmt.Errorf("the gateway still has the certificate that expires on %v", got.NotAfter)
 		}
 		return nil
-	}))
+	}, require.Within(timeout))
 }

@@ -50,7 +50,7 @@ func TestRollback(t *testing.T) {
 	r.chart = built(t, "chart.tgz")
 	r.stepUnderLoad("held upgrade", func(r release) {
 		r.upgrade(fmt.Sprint("maxFeatureLevel=", level))
-		r.await("no old process is left", func() bool { return len(r.status().Outdated) == 0 })
+		require.Until(r.t, "no old process is left", func() bool { return len(r.status().Outdated) == 0 }, require.Within(timeout), require.Every(time.Second))
 		if s := r.status(); s.FeatureLevel != level || s.MaxFeatureLevel != level {
 			r.t.Errorf("the feature level is %d with the limit %d, want %d", s.FeatureLevel, s.MaxFeatureLevel, level)
 		}
@@ -61,7 +61,7 @@ func TestRollback(t *testing.T) {
 	})
 	r.stepUnderLoad("final upgrade", func(r release) {
 		r.upgrade("maxFeatureLevel=0")
-		r.await("the feature level rises", func() bool { return r.status().FeatureLevel == feature.Newest })
+		require.Until(r.t, "the feature level rises", func() bool { return r.status().FeatureLevel == feature.Newest }, require.Within(timeout), require.Every(time.Second))
 	})
 }
 
@@ -122,7 +122,7 @@ func testLostVolumes(r release) {
 		lost := r.node(pod, "serving")
 		loseVolume(pod)
 		empty := r.node(pod, "none")
-		r.await(pod+" fails its probe", func() bool { return strings.Contains(r.kubectl("logs", pod), "holds no data yet") })
+		require.Until(r.t, pod+" fails its probe", func() bool { return strings.Contains(r.kubectl("logs", pod), "holds no data yet") }, require.Within(timeout), require.Every(time.Second))
 		if r.evict("hangar-" + service + "-0") {
 			r.t.Fatalf("a second pod was evicted while %s was empty", pod)
 		}
@@ -132,8 +132,8 @@ func testLostVolumes(r release) {
 	r.hangar("layout apply --yes")
 	for _, pod := range []string{"hangar-meta-0", "hangar-blocks-0", "hangar-nats-0"} {
 		uid := r.get("pod/"+pod, ".metadata.uid")
-		r.await(pod+" may be evicted", func() bool { return r.evict(pod) })
-		r.await(pod+" is gone", func() bool { return !strings.Contains(r.get("pods", ".items[*].metadata.uid"), uid) })
+		require.Until(r.t, pod+" may be evicted", func() bool { return r.evict(pod) }, require.Within(timeout), require.Every(time.Second))
+		require.Until(r.t, pod+" is gone", func() bool { return !strings.Contains(r.get("pods", ".items[*].metadata.uid"), uid) }, require.Within(timeout), require.Every(time.Second))
 	}
 	r.upgrade()
 }

@@ -107,7 +107,7 @@ func (r release) helm(args ...string) {
 	r.t.Helper()
 	r.run(nil, "helm", append(args, "--wait", "--wait-for-jobs", "--timeout", timeout.String())...)
 	r.kubectl("rollout", "status", "statefulset,deployment", "--timeout", timeout.String())
-	r.await("the old pods have stopped", func() bool { return r.get("pods", ".items[*].metadata.deletionTimestamp") == "" })
+	require.Until(r.t, "the old pods have stopped", func() bool { return r.get("pods", ".items[*].metadata.deletionTimestamp") == "" }, require.Within(timeout), require.Every(time.Second))
 }
 
 // step runs a subtest.
@@ -122,7 +122,7 @@ func (r release) stepUnderLoad(name string, test func(release)) {
 		stdin, err := cmd.StdinPipe()
 		require.NoError(r.t, err)
 		load := harness.RunWith(r.t, "the load", cmd, (*exec.Cmd).Start)
-		r.await("the load starts", func() bool { return strings.Contains(load.Output(), loadStarted) })
+		require.Until(r.t, "the load starts", func() bool { return strings.Contains(load.Output(), loadStarted) }, require.Within(timeout), require.Every(time.Second))
 		test(r)
 		require.NoError(r.t, stdin.Close())
 		if exit, err := load.Wait(timeout); exit != 0 || err != nil {
@@ -166,16 +166,6 @@ func (r release) wait(condition, object string) {
 	r.kubectl("wait", "--for", condition, object, "--timeout", timeout.String())
 }
 
-// await polls for a condition that kubectl wait cannot express.
-func (r release) await(condition string, holds func() bool) {
-	r.t.Helper()
-	for deadline := time.Now().Add(timeout); !holds(); time.Sleep(time.Second) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("timeout before %s", condition)
-		}
-	}
-}
-
 func (r release) secret(name string) (data map[string][]byte) {
 	r.t.Helper()
 	require.NoError(r.t, json.Unmarshal([]byte(r.get("secret/"+name, ".data")), &data))
@@ -202,14 +192,14 @@ func (r release) status() (s adminv2.ClusterStatus) {
 // node waits until a pod runs a node with the given duty, and returns that node.
 func (r release) node(pod string, duty adminv2.Duty) (n adminv2.NodeStatus) {
 	r.t.Helper()
-	r.await(fmt.Sprintf("%s has the duty %s", pod, duty), func() bool {
+	require.Until(r.t, fmt.Sprintf("%s has the duty %s", pod, duty), func() bool {
 		for _, n = range r.status().Nodes {
 			if n.IsUp && *n.Hostname == pod && n.Duty == duty {
 				return true
 			}
 		}
 		return false
-	})
+	}, require.Within(timeout), require.Every(time.Second))
 	return n
 }
 

@@ -122,7 +122,7 @@ func awaitReplication(t *testing.T, source *harness.Server, bucket string) (stat
 	t.Helper()
 	var info struct{ ID string }
 	source.AdminCall(http.MethodGet, "/v2/GetBucketInfo?globalAlias="+bucket, nil, &info)
-	await(t, func() error {
+	require.Eventually(t, "replication catches up", func() error {
 		var all adminv2.ReplicationStatuses
 		if err := harness.AdminCall(source.Admin, http.MethodGet, "/v2/GetReplicationStatus?bucketId="+info.ID, nil, &all); err != nil {
 			return err
@@ -131,7 +131,7 @@ func awaitReplication(t *testing.T, source *harness.Server, bucket string) (stat
 			return fmt.Errorf("%+v", status)
 		}
 		return nil
-	})
+	}, require.Within(3*time.Minute))
 	return status
 }
 
@@ -266,13 +266,13 @@ func (s *store) testBackup(t *testing.T) {
 		t.Fatalf("%s%v; %d uploads still to corrupt", out, err, corrupt.Load())
 	}
 	if s.name == "amazon" || s.start != nil { // pruning takes 768 listings
-		await(t, func() error {
+		require.Eventually(t, "the backup expires", func() error {
 			s.run(t, small, "backup", place, "--keep", "1s")
 			if first, _ := get(t, s.direct, bucket, "hangar/backups/00000001.zst"); first != nil {
 				return errors.New("the first backup is not pruned")
 			}
 			return nil
-		})
+		}, require.Within(3*time.Minute))
 	}
 	_, err := c.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: &kept, Key: new("file")})
 	require.NoError(t, err)

@@ -92,17 +92,6 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// await polls another process until the given check succeeds.
-func await(t *testing.T, check func() error) {
-	t.Helper()
-	for end := time.Now().Add(3 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if err := check(); err == nil || time.Now().After(end) {
-			require.NoError(t, err)
-			return
-		}
-	}
-}
-
 func content(size int) []byte {
 	data := make([]byte, size)
 	rand.NewChaCha8([32]byte{byte(size)}).Read(data)
@@ -182,11 +171,11 @@ func awaitPeer(t *testing.T, addr, region string) *store {
 		o.Region, o.RequestChecksumCalculation = region, aws.RequestChecksumCalculationWhenRequired
 		o.Credentials = harness.SDKWithKey("", peerKey.AccessKeyID, peerKey.SecretAccessKey).Options().Credentials
 	})
-	await(t, func() error {
+	require.Eventually(t, "the store accepts writes", func() error {
 		s.direct.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("ready")})
 		_, err := s.direct.PutObject(t.Context(), &s3.PutObjectInput{Bucket: new("ready"), Key: new("k"), Body: strings.NewReader("x")})
 		return err
-	})
+	}, require.Within(3*time.Minute))
 	return s
 }
 
@@ -215,7 +204,7 @@ api_bind_addr = %[4]q
 `, dir, rpc, strings.Repeat("ab", 32), addr), 0o600))
 	env := []string{"GARAGE_CONFIG_FILE=" + config}
 	harness.Run(t, env, program, "server")
-	await(t, func() error { _, err := harness.TryCommand(t, env, program, "status"); return err })
+	require.Eventually(t, "Garage answers", func() error { _, err := harness.TryCommand(t, env, program, "status"); return err }, require.Within(3*time.Minute))
 	node, _, _ := strings.Cut(harness.Command(t, env, program, "node", "id", "-q"), "@")
 	for _, command := range []string{
 		"layout assign -z a -c 1G " + node, "layout apply --version 1",

@@ -11,9 +11,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/feature"
-	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/features"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -47,31 +47,24 @@ func (m *joinedMachine) restart(binary string, env ...string) {
 
 func (m *joinedMachine) awaitReady() {
 	m.t.Helper()
-	m.await(func() error {
+	require.Eventually(m.t, "the server is ready", func() error {
 		if out := m.process.Output(); !strings.Contains(out, "Ctrl-C") {
 			return errors.New(out)
 		}
 		return nil
-	})
+	}, require.Within(2*time.Minute))
 }
 
 func (m *joinedMachine) awaitLevel(level, limit feature.Level) {
 	m.t.Helper()
-	m.await(func() error {
+	require.Eventually(m.t, "the feature level settles", func() error {
 		var s adminv2.ClusterStatus
 		err := harness.AdminCall("http://"+m.admin, http.MethodGet, "/v2/GetClusterStatus", nil, &s)
 		if err == nil && (s.FeatureLevel != level || s.MaxFeatureLevel != limit || len(s.Outdated) > 0) {
 			return fmt.Errorf("level %d with limit %d, want %d and %d; outdated: %v", s.FeatureLevel, s.MaxFeatureLevel, level, limit, s.Outdated)
 		}
 		return err
-	})
-}
-
-func (m *joinedMachine) await(condition func() error) {
-	m.t.Helper()
-	if err := drills.Poll(2*time.Minute, condition); err != nil {
-		m.t.Fatal(err)
-	}
+	}, require.Within(2*time.Minute))
 }
 
 // TestHeldLevelAllowsRollback returns a single server and a joined machine to release 1.0. Once the

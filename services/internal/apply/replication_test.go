@@ -6,16 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timeout: " + what)
-		}
-	}
-}
+	"hangar.example/hangar.git/internal/require"
+)
 
 func TestReplication(t *testing.T) {
 	t.Parallel()
@@ -38,10 +31,10 @@ func TestReplication(t *testing.T) {
 	near.expect(first, plain)
 	near.expect(near.export(), prune)
 	near.expectS3(200, "app", firstSecret, http.MethodPut, "photos/a/cat")
-	await(t, "the copy", func() bool {
+	require.Until(t, "the copy", func() bool {
 		status, _ := far.s3("app", firstSecret, http.MethodHead, "copy/a/cat")
 		return status == 200
-	})
+	}, require.Within(2*time.Minute))
 
 	far.env["SECRET_APP"], near.env["SECRET_PHOTOS_FAR"] = secondSecret, secondSecret
 	far.apply(farFile, plain)

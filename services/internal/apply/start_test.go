@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/shared/runtime/config"
 )
@@ -34,10 +36,10 @@ func TestStartAppliesTheFileAndRetriesTargets(t *testing.T) {
     replication: {far: {url: `+far.access.S3Endpoint+`/copy, accessKeyId: app, secret: {file: app.secret}}}`))
 	near.expectS3(200, "app", firstSecret, http.MethodPut, "photos/cat")
 	far.apply(appKey+"buckets: {copy: {permissions: {app: [read, write]}}}", plain)
-	await(t, "the copy", func() bool {
+	require.Until(t, "the copy", func() bool {
 		status, _ := far.s3("app", firstSecret, http.MethodHead, "copy/cat")
 		return status == 200
-	})
+	}, require.Within(2*time.Minute))
 }
 
 func TestStartRefusesAnInvalidFile(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -64,11 +65,10 @@ func TestFreshShowsEarlierChanges(t *testing.T) {
 		t.Errorf("without a control state: %v", err)
 	}
 	b.start(b.url[len("nats://"):])
-	for limit := ctx(t); m.Fresh(limit) != nil; time.Sleep(10 * time.Millisecond) {
-		if limit.Err() != nil {
-			t.Fatal("it does not recover")
-		}
-	}
+	limit := ctx(t)
+	require.Eventually(t, "the mirror recovers", func() error {
+		return m.Fresh(limit)
+	}, require.During(limit))
 }
 
 // TestACopyWithoutALeaderIsNotFresh simulates a NATS server that is partitioned from its peers but

@@ -147,18 +147,13 @@ func TestPlaintextSecretsArePurged(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.sync(s, b.mirror(MirrorOptions{PersistTo: away}))
-	for wait := ctx(t); ; time.Sleep(50 * time.Millisecond) { // polls the files of NATS and of the mirror
+	require.Eventually(t, "no file contains a secret", func() error {
 		var found []string
 		for _, secret := range []string{kept.Secret, deleted.Secret} {
 			found = slices.Concat(found, filesContaining(b.dir, secret), filesContaining(dir, secret), filesContaining(filepath.Dir(away), secret))
 		}
-		if found == nil {
-			break
-		}
-		if wait.Err() != nil {
-			t.Fatalf("secrets are in %v", found)
-		}
-	}
+		return require.That(found == nil, "secrets are in %v", found)
+	}, require.Within(30*time.Second))
 	b.restart()
 	v := b.sync(s, m)
 	if was := require.Value(s.WasKey(ctx(t), deleted.ID))(t); !was || v.Key(kept.ID).Secret != kept.Secret || v.Cluster.ID != "c" || m.Doubt() != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 
@@ -52,17 +53,11 @@ func (x *team) stop(name string) {
 
 func (x *team) await(what string, so func(ctx context.Context) bool) {
 	x.t.Helper()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // the servers have no event for this
+	require.Until(x.t, what, func() bool {
 		ctx, cancel := context.WithTimeout(x.t.Context(), 2*time.Second)
-		ok := so(ctx)
-		cancel()
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			x.t.Fatalf("never: %s", what)
-		}
-	}
+		defer cancel()
+		return so(ctx)
+	})
 }
 
 // expel asks the current leader to expel a server.

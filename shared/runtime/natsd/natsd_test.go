@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
 
@@ -231,12 +232,7 @@ func TestCluster(t *testing.T) {
 	for _, s := range servers[1:] {
 		s.Shutdown()
 	}
-	for servers[0].Healthy(ctx) == nil {
-		if ctx.Err() != nil {
-			t.Fatal("a server that has lost the others says that it is healthy")
-		}
-		time.Sleep(100 * time.Millisecond) // it finds out by itself
-	}
+	require.Until(t, "a server without its peers is unhealthy", func() bool { return servers[0].Healthy(ctx) != nil }, require.During(ctx))
 }
 
 func metric(t *testing.T, s *natsd.Server, name string) float64 {

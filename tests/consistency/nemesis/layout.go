@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/tests/consistency/plan"
 	"hangar.example/hangar.git/tests/harness/fleet"
@@ -78,14 +79,11 @@ func (n *Nemesis) join(ctx context.Context, service, zone string) (id string, er
 	if err := n.Cluster.Add(name, service, zone); err != nil {
 		return "", err
 	}
-	for {
-		if id, err = n.id(name); err == nil && n.known(ctx, id) {
-			return id, nil
-		}
-		if patience.Sleep(ctx, 100*time.Millisecond) != nil { // polls other processes
-			return "", errors.Join(fmt.Errorf("%s does not join", name), err)
-		}
-	}
+	err = require.Poll(ctx, func() error {
+		id, err = n.id(name)
+		return require.That(err == nil && n.known(ctx, id), "%s does not join (error: %v)", name, err)
+	})
+	return id, err
 }
 
 func (n *Nemesis) known(ctx context.Context, id string) bool {

@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // Object is an object whose content follows from its name.
@@ -53,19 +54,19 @@ func (c *Client) PutVersion(ctx context.Context, o Object) (Object, error) {
 // DeleteVersion deletes a version for good. It tries again until that is acknowledged, or
 // ctx ends.
 func (c *Client) DeleteVersion(ctx context.Context, o Object) (Object, error) {
-	for !o.gone {
+	err := require.Poll(ctx, func() error {
+		if o.gone {
+			return nil
+		}
 		a, err := c.do(ctx, request{method: http.MethodDelete, key: o.key, query: query("versionId", o.version)})
 		if err != nil {
-			return o, err
+			return require.Permanent(err)
 		}
-		if o.gone = a.status == http.StatusNoContent; o.gone {
-			break
-		}
-		select {
-		case <-ctx.Done():
-			return o, fmt.Errorf("version %s of %s cannot be deleted: %d %s", o.version, o.key, a.status, a.note())
-		case <-time.After(200 * time.Millisecond): // another process
-		}
+		o.gone = a.status == http.StatusNoContent
+		return require.That(o.gone, "version %s of %s cannot be deleted: %d %s", o.version, o.key, a.status, a.note())
+	})
+	if err != nil {
+		return o, err
 	}
 	return o, nil
 }
@@ -77,27 +78,23 @@ func (c *Client) ReadBack(ctx context.Context, o Object) error {
 	if o.version != "" {
 		r.query = query("versionId", o.version)
 	}
-	for {
+	return require.Poll(ctx, func() error {
 		a, err := c.do(ctx, r)
 		if err != nil {
-			return err
+			return require.Permanent(err)
 		}
 		switch {
 		case o.gone && a.status == http.StatusNotFound:
 			return nil
 		case o.gone && a.status == http.StatusOK:
-			return fmt.Errorf("version %s of %s was deleted and is back", o.version, o.key)
+			return require.Permanent(fmt.Errorf("version %s of %s was deleted and is back", o.version, o.key))
 		case a.status == http.StatusOK && string(a.body) == string(o.content()):
 			return nil
 		case a.status == http.StatusOK:
-			return fmt.Errorf("%s: %d bytes of %d, which differ", o.key, len(a.body), len(o.content()))
+			return require.Permanent(fmt.Errorf("%s: %d bytes of %d, which differ", o.key, len(a.body), len(o.content())))
 		case a.status != 0 && a.status < http.StatusInternalServerError:
-			return fmt.Errorf("%s (%d bytes): answered %d %s", o.key, len(o.content()), a.status, a.note())
+			return require.Permanent(fmt.Errorf("%s (%d bytes): answered %d %s", o.key, len(o.content()), a.status, a.note()))
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%s (%d bytes): cannot be read: %d %s", o.key, len(o.content()), a.status, a.note())
-		case <-time.After(200 * time.Millisecond): // another process
-		}
-	}
+		return fmt.Errorf("%s (%d bytes): cannot be read: %d %s", o.key, len(o.content()), a.status, a.note())
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/check"
 )
 
@@ -115,18 +116,9 @@ func (w *Items) Finish(ctx context.Context) {
 
 // settled waits until the index is what the items add up to.
 func (c *itemClient) settled(ctx context.Context) error {
-	deadline := time.Now().Add(settle)
-	for {
-		err := c.compare(ctx)
-		if err == nil || time.Now().After(deadline) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(250 * time.Millisecond): // another process
-		}
-	}
+	return require.Poll(ctx, func() error {
+		return c.compare(ctx)
+	}, require.Within(settle))
 }
 
 func (c *itemClient) compare(ctx context.Context) error {

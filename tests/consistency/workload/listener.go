@@ -3,13 +3,12 @@ package workload
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"sync"
-	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/check"
 )
 
@@ -66,14 +65,10 @@ func (l *Listener) AwaitEvents(ctx context.Context, n int) error {
 		}
 		return sum
 	}
-	for want := count() + n; count() < want; {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%d of %d events did not arrive: %w", want-count(), n, ctx.Err())
-		case <-time.After(100 * time.Millisecond): // polls
-		}
-	}
-	return nil
+	want := count() + n
+	return require.Poll(ctx, func() error {
+		return require.That(count() >= want, "%d of %d events did not arrive", want-count(), n)
+	})
 }
 
 // Notify configures the bucket to send all creation and deletion events to the Listener.
@@ -81,17 +76,13 @@ func (c *Client) Notify(ctx context.Context) error {
 	const document = "<NotificationConfiguration><QueueConfiguration><Queue>arn:hangar:sqs::" + ListenerName + ":webhook</Queue>" +
 		"<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event></QueueConfiguration>" +
 		"<QueueConfiguration><Queue>arn:hangar:sqs::" + BystanderName + ":webhook</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>"
-	for {
+	return require.Poll(ctx, func() error {
 		a, err := c.do(ctx, request{method: http.MethodPut, query: "notification=", body: []byte(document)})
-		if err != nil || a.status == http.StatusOK {
-			return err
+		if err != nil {
+			return require.Permanent(err)
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("notifications cannot be switched on: %d %s", a.status, a.body)
-		case <-time.After(200 * time.Millisecond): // polls another process
-		}
-	}
+		return require.That(a.status == http.StatusOK, "notifications cannot be enabled: %d %s", a.status, a.body)
+	})
 }
 
 // RegisterContent returns the body that a put of the Registers workload sent.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/consistency/check"
 )
 
@@ -233,19 +234,15 @@ func (c *Client) KeepVersions(ctx context.Context) error {
 		{"versioning=", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"},
 		{"object-lock=", "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>"},
 	} {
-		for {
+		err := require.Poll(ctx, func() error {
 			a, err := c.do(ctx, request{method: http.MethodPut, query: doc.query, body: []byte(doc.body)})
 			if err != nil {
-				return err
+				return require.Permanent(err)
 			}
-			if a.status == http.StatusOK {
-				break
-			}
-			select {
-			case <-ctx.Done():
-				return fmt.Errorf("%s cannot be switched on: %d %s", doc.query, a.status, a.body)
-			case <-time.After(200 * time.Millisecond): // polls another process
-			}
+			return require.That(a.status == http.StatusOK, "%s cannot be enabled: %d %s", doc.query, a.status, a.body)
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil

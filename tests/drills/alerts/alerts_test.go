@@ -73,13 +73,13 @@ func (d drill) run(in *inbox, admin string) {
 	}
 	d.repair()
 	in.awaitOnce("Resolved: .*" + d.problem)
-	poll(t, func() error {
+	require.Eventually(t, "a healthy cluster", func() error {
 		var h adminv2.ClusterHealth
 		if err := harness.AdminCall(admin, http.MethodGet, "/v2/GetClusterHealth", nil, &h); err != nil || h.Status != "healthy" {
 			return errors.Join(err, fmt.Errorf("not healthy: %+v", h))
 		}
 		return nil
-	})
+	}, require.Within(3*time.Minute))
 	checkViews(false, 0)
 	in.awaitOnce(began)
 }
@@ -192,13 +192,13 @@ func TestCommandsWorkOnceS3Answers(t *testing.T) {
 		env = append(env, "HANGAR_"+api+"_ADDR="+addrs[api])
 	}
 	harness.Run(t, env, harness.Bin(t, "hangar"), "server", "--data", dir)
-	for ctx := harness.Context(t); ; time.Sleep(time.Millisecond) {
-		require.NoError(t, ctx.Err())
-		if resp, err := http.Get("http://" + addrs["S3"]); err == nil {
+	require.Eventually(t, "S3 answers", func() error {
+		resp, err := http.Get("http://" + addrs["S3"])
+		if err == nil {
 			resp.Body.Close()
-			break
 		}
-	}
+		return err
+	}, require.During(harness.Context(t)), require.Every(time.Millisecond))
 	text, err := os.ReadFile(filepath.Join(dir, "credentials.json"))
 	if err != nil || !strings.Contains(string(text), addrs["ADMIN"]) {
 		t.Fatalf("credentials.json does not name the Admin API: %v", err)

@@ -30,7 +30,6 @@ import (
 	"github.com/emersion/go-smtp"
 
 	"hangar.example/hangar.git/internal/require"
-	"hangar.example/hangar.git/tests/drills"
 )
 
 const password = "p@ss/word"
@@ -130,14 +129,14 @@ func (in *inbox) add(channel, title string) {
 func (in *inbox) await(channel, pattern string) (found []string) {
 	in.t.Helper()
 	re := regexp.MustCompile(pattern)
-	poll(in.t, func() error {
+	require.Eventually(in.t, "an alert", func() error {
 		in.mu.Lock()
 		defer in.mu.Unlock()
 		if found = slices.DeleteFunc(slices.Clone(in.titles[channel]), func(s string) bool { return !re.MatchString(s) }); len(found) == 0 {
 			return fmt.Errorf("no message %q by %s, only %q", pattern, channel, in.titles[channel])
 		}
 		return nil
-	})
+	}, require.Within(3*time.Minute))
 	return found
 }
 
@@ -162,9 +161,4 @@ func writeCertificate(t *testing.T, file string, left time.Duration) {
 	key, err := x509.MarshalPKCS8PrivateKey(private)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
-}
-
-func poll(t *testing.T, f func() error) {
-	t.Helper()
-	require.NoError(t, drills.Poll(3*time.Minute, f))
 }

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -114,14 +115,14 @@ func (p *prometheus) cluster(args ...string) *harness.Cluster {
 func (p *prometheus) await(format string, args ...any) {
 	p.t.Helper()
 	query := fmt.Sprintf(format, args...)
-	poll(p.t, func() error {
+	require.Eventually(p.t, "the query has a result", func() error {
 		var answer struct{ Data struct{ Result []any } }
 		_, body := get(p.t, p.url+"/api/v1/query?query="+url.QueryEscape(query))
 		if err := json.Unmarshal([]byte(body), &answer); err != nil || len(answer.Data.Result) == 0 {
 			return fmt.Errorf("%s: %s", query, body)
 		}
 		return nil
-	})
+	}, require.Within(3*time.Minute))
 }
 
 func (p *prometheus) fires() {

@@ -198,10 +198,10 @@ func replicateOverForeignCopy(t *testing.T, p *prometheus) {
 	replicate(t, s, target)
 	replicate(t, other, target)
 	require.NoError(t, upload(t, other, randomBody()))
-	poll(t, func() error {
+	require.Eventually(t, "the object is replicated", func() error {
 		_, err := harness.SDK(target.S3).HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: new(harness.Bucket), Key: new("photo")})
 		return err
-	})
+	}, require.Within(3*time.Minute))
 	require.NoError(t, upload(t, s, randomBody()))
 	p.fires()
 	hangar(t, s.Admin, 0, "replicate", "compare", harness.Bucket, "--force")

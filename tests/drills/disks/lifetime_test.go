@@ -208,7 +208,7 @@ func TestAnotherMachineJoins(t *testing.T) {
 	m.Kill() // the machine keeps its identity without its system disk
 	require.NoError(t, os.RemoveAll(m.Dir))
 	m.Restart()
-	require.NoError(t, drills.Poll(time.Minute, func() error { _, err := m.try("health", "--strict"); return err }))
+	require.Eventually(t, "a healthy cluster", func() error { _, err := m.try("health", "--strict"); return err })
 	m.underLoad(false, func() {
 		unplug(t, paths[0])
 		m.hangar("disk", "replace", paths[0])

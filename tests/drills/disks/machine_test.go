@@ -115,12 +115,12 @@ func (m *machine) underLoad(mayFail bool, drill func()) {
 func (m *machine) awaitRounds() {
 	m.t.Helper()
 	want := m.rounds.Load() + 17
-	require.NoError(m.t, drills.Poll(2*time.Minute, func() error {
+	require.Eventually(m.t, "17 more rounds of requests", func() error {
 		if m.rounds.Load() < want {
 			return errors.New("the client makes no progress")
 		}
 		return nil
-	}))
+	}, require.Within(2*time.Minute))
 }
 
 func (m *machine) check() {
@@ -156,18 +156,18 @@ func (m *machine) refuses(reason string, args ...string) {
 
 func (m *machine) awaitStatus(text string) {
 	m.t.Helper()
-	require.NoError(m.t, drills.Poll(2*time.Minute, func() error {
+	require.Eventually(m.t, "the status changes", func() error {
 		if out, err := m.try("status"); !strings.Contains(out, text) {
 			return errors.Join(fmt.Errorf("the status lacks %q:\n%s", text, out), err)
 		}
 		return nil
-	}))
+	}, require.Within(2*time.Minute))
 }
 
 // awaitRedundant waits until the server says that another disk may fail.
 func (m *machine) awaitRedundant() {
 	m.t.Helper()
-	require.NoError(m.t, drills.Poll(2*time.Minute, func() error { return drills.DisksRedundant(m.Admin) }))
+	require.Eventually(m.t, "all disks are in sync", func() error { return drills.DisksRedundant(m.Admin) }, require.Within(2*time.Minute))
 }
 
 func checkEmpty(t *testing.T, dir string) {

@@ -36,7 +36,7 @@ func TestFirstOfTwoDies(t *testing.T) {
 				t.Errorf("hangar status:\n%s", status)
 			}
 			parents.refuses(command, "layout", "config", "--copies", "1")
-			poll(t, "the survivor sees its own services", func() error { return servicesUp(parents, 4) })
+			require.Eventually(t, "the survivor sees its own services", func() error { return servicesUp(parents, 4) }, require.Within(timeout))
 			parents.s3("stale reads", s.CheckObjects)
 
 			parents.must(append(strings.Fields(command)[1:], "--yes")...)

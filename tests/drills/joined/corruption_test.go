@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -50,12 +51,12 @@ func TestCorruptControlState(t *testing.T) {
 				}
 				victim.launch("server")
 				behind.launch("server")
-				poll(t, "the two servers have elected a leader, or the corrupt one has noticed", func() error {
+				require.Eventually(t, "the two servers have elected a leader, or the corrupt one has noticed", func() error {
 					if out := victim.run.Output(); !decided.MatchString(out) {
 						return errors.New(out)
 					}
 					return nil
-				})
+				}, require.Within(timeout))
 				intact.launch("server")
 				for _, m := range s.machines {
 					m.awaitReady()

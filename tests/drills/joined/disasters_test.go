@@ -62,7 +62,7 @@ var disasters = []disaster{
 		drills.Remove(s.t, m.dir, "meta/bodies/*.seg", "blocks/segments/*.seg", "meta/rows/MANIFEST", "blocks/index/MANIFEST")
 		s.write(m)
 		for _, name := range []string{"meta/rows/MANIFEST", "blocks/index/MANIFEST"} {
-			poll(s.t, name+" is written again", func() error { _, err := os.Stat(filepath.Join(m.dir, name)); return err })
+			require.Eventually(s.t, name+" is written again", func() error { _, err := os.Stat(filepath.Join(m.dir, name)); return err }, require.Within(timeout))
 		}
 		m.run.Stop()
 		m.start()
@@ -103,7 +103,7 @@ func TestDisasters(t *testing.T) {
 			s.verify("after the disaster")
 			s.awaitHealthy()
 			victim.says("Any one machine may fail")
-			poll(t, "restarted processes are not listed", func() error { return servicesUp(other, 12) })
+			require.Eventually(t, "restarted processes are not listed", func() error { return servicesUp(other, 12) }, require.Within(timeout))
 			other.powerOff()
 			s.write(victim)
 			s.verify("another machine is off", victim)
@@ -146,12 +146,12 @@ func (s *store) outdatedSnapshot(m *machine) string {
 	s.awaitHealthy()
 	before := s.droppedTombstones()
 	s.write(m)
-	poll(s.t, "the tombstones are dropped", func() error {
+	require.Eventually(s.t, "the tombstones are dropped", func() error {
 		if s.droppedTombstones() == before {
 			return errors.New("none yet")
 		}
 		return nil
-	})
+	}, require.Within(timeout))
 	return old
 }
 
@@ -190,13 +190,13 @@ func (s *store) clone(m *machine) {
 	s.t.Helper()
 	twin := s.newMachine(m.name, m.env...)
 	m.run.Signal(child.Pause)
-	poll(s.t, m.name+" is paused", func() error {
+	require.Eventually(s.t, m.name+" is paused", func() error {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.run.PID()))
 		if err == nil && !bytes.Contains(stat, []byte(") T ")) {
 			err = errors.New(string(stat))
 		}
 		return err
-	})
+	}, require.Within(timeout))
 	drills.CopyFolder(s.t, m.dir, twin.dir)
 	m.run.Signal(child.Resume)
 	s.put(m, "since the clone", "x")
@@ -233,11 +233,11 @@ func (s *store) restartAll(first *machine, meanwhile func(*machine)) {
 // export file, which takes up to a second.
 func (s *store) awaitExport(m *machine) {
 	s.t.Helper()
-	poll(s.t, "control.export on "+m.name, func() error {
+	require.Eventually(s.t, "control.export on "+m.name, func() error {
 		b, err := os.ReadFile(filepath.Join(m.dir, "control.export"))
 		if err == nil && bytes.Count(b, []byte(s.keys[len(s.keys)-1].AccessKeyID)) < 3 { // the key's record name and body, and its bucket permission
 			err = errors.New("the newest key is missing")
 		}
 		return err
-	})
+	}, require.Within(timeout))
 }

@@ -73,11 +73,11 @@ func (s *store) firstWrites(on []*machine) (object, bucket time.Duration) {
 	began := time.Now()
 	measure := func(m *machine, longest *time.Duration, write func(context.Context, *s3.Client, string) error) {
 		name := strings.ToLower(rand.Text())
-		err := drills.Poll(timeout, func() error {
+		err := require.Poll(s.t.Context(), func() error {
 			ctx, cancel := context.WithTimeout(s.t.Context(), attemptTimeout)
 			defer cancel()
 			return write(ctx, m.client(), name)
-		})
+		}, require.Within(timeout))
 		mu.Lock()
 		defer mu.Unlock()
 		if *longest = max(*longest, time.Since(began)); err != nil {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/drills"
 	"hangar.example/hangar.git/tests/harness"
@@ -54,12 +55,12 @@ func (m *machine) launch(args ...string) {
 // outcome waits until the server is ready or has exited, and reports whether it is ready.
 func (m *machine) outcome() (ready bool) {
 	m.t.Helper()
-	poll(m.t, m.name+" is ready or ends", func() error {
+	require.Eventually(m.t, m.name+" is ready or ends", func() error {
 		if ready = strings.Contains(m.run.Output(), "Ctrl-C stops it."); ready || m.ended() {
 			return nil
 		}
 		return errors.New(m.run.Output())
-	})
+	}, require.Within(timeout))
 	return ready
 }
 
@@ -135,12 +136,12 @@ func (m *machine) refuses(words string, args ...string) {
 // says waits until the output of hangar status contains the given text, and returns that output.
 func (m *machine) says(words string) (out string) {
 	m.t.Helper()
-	poll(m.t, fmt.Sprintf("hangar status on %s says %q", m.name, words), func() (err error) {
+	require.Eventually(m.t, fmt.Sprintf("hangar status on %s says %q", m.name, words), func() (err error) {
 		if out, err = m.hangar("status"); err != nil || !strings.Contains(out, words) {
 			return errors.New(out)
 		}
 		return nil
-	})
+	}, require.Within(timeout))
 	return out
 }
 
@@ -170,12 +171,4 @@ func (m *machine) snapshot() string {
 func (m *machine) restore(snapshot, folder string) {
 	m.t.Helper()
 	drills.CopyFolder(m.t, filepath.Join(snapshot, folder), filepath.Join(m.dir, folder))
-}
-
-// poll fails the test unless the given function returns nil within the timeout.
-func poll(t testing.TB, what string, ask func() error) {
-	t.Helper()
-	if err := drills.Poll(timeout, ask); err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
 }

@@ -192,7 +192,7 @@ var (
 // followAdvice follows the advice of hangar status until no advice is left.
 func (o *owner) followAdvice() {
 	o.t.Helper()
-	poll(o.t, "the store serves, and hangar status has no advice", func() error {
+	require.Eventually(o.t, "the store serves, and hangar status has no advice", func() error {
 		status, err := o.machines[0].status()
 		if err != nil || status.Overview == nil {
 			return err
@@ -207,7 +207,7 @@ func (o *owner) followAdvice() {
 			return errors.New(v.Summary + " " + v.Pending + " " + strings.Join(v.Advice, " "))
 		}
 		return nil
-	})
+	}, require.Within(timeout))
 	o.awaitHealthy()
 }
 

@@ -87,13 +87,13 @@ func (s *store) setCopies(n int) string {
 func (s *store) awaitHealthy() {
 	s.t.Helper()
 	for _, m := range s.machines {
-		poll(s.t, "health on "+m.name, func() error {
+		require.Eventually(s.t, "health on "+m.name, func() error {
 			var h adminv2.ClusterHealth
 			if err := m.decode(&h, "health"); err != nil || h.Status != "healthy" || h.Changing {
 				return fmt.Errorf("%+v: %w", h, err)
 			}
 			return nil
-		})
+		}, require.Within(timeout))
 	}
 }
 
@@ -117,7 +117,7 @@ func (m *machine) client() *s3.Client {
 func (m *machine) s3(what string, do func(context.Context, *s3.Client) error) {
 	m.t.Helper()
 	what += " on " + m.name
-	poll(m.t, what, func() error {
+	require.Eventually(m.t, what, func() error {
 		ctx, cancel := context.WithTimeout(m.t.Context(), attemptTimeout)
 		defer cancel()
 		err := do(ctx, m.client())
@@ -125,7 +125,7 @@ func (m *machine) s3(what string, do func(context.Context, *s3.Client) error) {
 			m.t.Fatalf("%s: %v", what, err)
 		}
 		return err
-	})
+	}, require.Within(timeout))
 }
 
 func (s *store) put(at *machine, name, body string) {

@@ -22,6 +22,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -149,12 +150,8 @@ func (p pair) prepare(t *testing.T, requests ...request) {
 
 // await polls another process until the given condition holds, for two minutes at most.
 func await(done func() bool) bool {
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if done() {
-			return true
-		}
-	}
-	return false
+	check := func() error { return require.That(done(), "not done") }
+	return require.Poll(context.Background(), check, require.Within(2*time.Minute), require.Every(50*time.Millisecond)) == nil
 }
 
 // request is an S3 or admin API request.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 )
 
 // childEnv names the variable that makes this test binary play a test that is
@@ -334,11 +335,10 @@ func TestNothingIsLeftOfAKilledTest(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // says that it was killed
-	for deadline := time.Now().Add(patience); users(t, ns) > 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d threads are left in the namespace %s", users(t, ns), ns)
-		}
-	}
+	require.Eventually(t, "the namespace is empty", func() error {
+		left := users(t, ns)
+		return require.That(left == 0, "%d threads are left in %s", left, ns)
+	}, require.Within(patience))
 }
 
 // playKilled says what it started, and waits to be killed.

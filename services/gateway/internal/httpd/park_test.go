@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/lifecycle/lifecycletest"
 )
 
@@ -132,15 +133,12 @@ func TestConnectionWaitsOften(t *testing.T) {
 		}
 		resp.Body.Close()
 	}
-	began := time.Now()
 	// fasthttp says last of all that it has let go of a connection.
 	open := s.conns.list()
-	for ; len(open) != 1 || s.Parked() > 0; open = s.conns.list() {
-		if time.Since(began) > 10*time.Second {
-			t.Fatalf("%d connections are open", len(open))
-		}
-		time.Sleep(time.Millisecond)
-	}
+	require.Eventually(t, "one open connection, and none parked", func() error {
+		open = s.conns.list()
+		return require.That(len(open) == 1 && s.Parked() == 0, "%d are open and %d parked", len(open), s.Parked())
+	}, require.Within(10*time.Second))
 	if _, deep := open[0].(*resumed).Conn.(*resumed); deep {
 		t.Error("a connection that waited twice is wrapped twice")
 	}

@@ -2,6 +2,7 @@ package k2v_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net"
 	"net/http"
 	"runtime"
@@ -13,6 +14,7 @@ import (
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
@@ -20,11 +22,10 @@ import (
 // parked waits until n requests wait.
 func (e *edge) parked(n int) {
 	e.t.Helper()
-	for began := time.Now(); e.server.Parked() != n; time.Sleep(time.Millisecond) {
-		if time.Since(began) > 10*time.Second {
-			e.t.Fatalf("%d requests wait, not %d", e.server.Parked(), n)
-		}
-	}
+	require.Eventually(e.t, fmt.Sprint(n, " parked requests"), func() error {
+		got := e.server.Parked()
+		return require.That(got == n, "got %d", got)
+	}, require.Within(10*time.Second))
 }
 
 // later sends a request and returns where its answer comes.

@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/cluster/allowance"
@@ -174,10 +175,9 @@ func (g *fixture) status() replication.Status {
 
 func (g *fixture) await(what string, holds func() bool) {
 	g.t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			g.t.Fatalf("%s: never, with %+v", what, g.status())
-		}
+	err := require.Poll(g.t.Context(), func() error { return require.That(holds(), "it is missing") }, require.Within(time.Minute), require.Every(time.Millisecond))
+	if err != nil {
+		g.t.Fatalf("expected: %s; %v; the status is %+v", what, err, g.status())
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/wire/rpc"
@@ -34,12 +35,13 @@ func TestWatchersReceiveChangesFromOtherGateways(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(time.Minute); !hubs[1].Watched(b); time.Sleep(10 * time.Millisecond) { // polls another hub
-		if time.Now().After(deadline) {
-			t.Fatal("the other gateway does not know who watches")
+	require.Until(t, "the other gateway knows of the watcher", func() bool {
+		if hubs[1].Watched(b) {
+			return true
 		}
 		hubs[0].announce(ctx) // the other hub may have subscribed after the first announcement
-	}
+		return false
+	})
 	if hubs[1].Watched(other) || !hubs[0].Watched(b) {
 		t.Error("wanted is not what is watched")
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/bodies"
 	"hangar.example/hangar.git/services/meta/internal/journal"
 	"hangar.example/hangar.git/services/meta/internal/membership"
@@ -94,14 +95,10 @@ func (n *node) sweep(t testing.TB) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(running) }()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
-		if _, _, dropping := n.Counts(); dropping == 0 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("what is stale is not dropped")
-		}
-	}
+	require.Eventually(t, "stale partitions are dropped", func() error {
+		_, _, dropping := n.Counts()
+		return require.That(dropping == 0, "%d are left", dropping)
+	}, require.Within(20*time.Second))
 	cancel()
 	if err := <-ended; err != nil {
 		t.Fatal(err)

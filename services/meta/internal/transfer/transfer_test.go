@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/transfer"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -131,18 +132,12 @@ func everything() nodeapi.Transfer {
 // until repeats an order until its progress is as wanted.
 func until(t *testing.T, w *transfer.Worker, o nodeapi.Transfer, want func(nodeapi.Progress) bool) nodeapi.Progress {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
-		p, err := w.Transfer(context.Background(), o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if want(p) {
-			return p
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%+v", p)
-		}
-	}
+	var p nodeapi.Progress
+	require.Eventually(t, "the transfer reaches the awaited state", func() error {
+		p = require.Value(w.Transfer(context.Background(), o))(t)
+		return require.That(want(p), "the progress is %+v", p)
+	}, require.Within(30*time.Second), require.Every(time.Millisecond))
+	return p
 }
 
 // TestCopyGoesOn: rows are copied once although the worker fails amid them, a

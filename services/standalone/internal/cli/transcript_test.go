@@ -16,9 +16,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/standalone"
 	"hangar.example/hangar.git/services/standalone/internal/cli"
@@ -74,15 +74,10 @@ func startServer(t *testing.T) {
 // workers do is printed.
 func awaitFirstRun(t *testing.T) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	require.Eventually(t, "a completed lifecycle run", func() error {
 		out, err := run(t, "worker", "get", "lifecycle-last-completed", "--json")
-		if err == nil && strings.Contains(out, "lifecycle-last-completed") && !strings.Contains(out, "never") {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no first run: %s, %v", out, err)
-		}
-	}
+		return require.That(err == nil && strings.Contains(out, "lifecycle-last-completed") && !strings.Contains(out, "never"), "got %s, %v", out, err)
+	})
 }
 
 // run executes one command, and returns what it prints to standard output.

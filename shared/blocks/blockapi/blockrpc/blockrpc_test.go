@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockcodec"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
@@ -410,12 +411,7 @@ func TestReleaseReachesAllNodes(t *testing.T) {
 			c.Release(t.Context(), want...)
 			deadline := time.Now().Add(10 * time.Second)
 			for _, n := range c.nodes {
-				for len(n.Released()) < len(want) {
-					if time.Now().After(deadline) {
-						t.Fatal("a node never heard the hint")
-					}
-					time.Sleep(time.Millisecond) // nothing tells of a hint's arrival
-				}
+				require.Until(t, "every node receives the hint", func() bool { return len(n.Released()) >= len(want) }, require.Within(time.Until(deadline)))
 				for _, r := range n.Released() { // messages come in any order
 					if !slices.Contains(want, r) {
 						t.Fatalf("got %+v", r)

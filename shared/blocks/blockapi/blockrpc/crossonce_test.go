@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockpb"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
@@ -101,17 +102,6 @@ func countCopies(c *cluster, h object.Hash, owner blockapi.Owner) (held, fetchin
 	return held, fetching
 }
 
-// eventually polls until the given condition holds, for effects that follow a write in the
-// background.
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
 // TestSlowLinkIsCrossedOnce checks that each block is sent to only one remote zone, and that the
 // third zone fetches the block from that remote zone rather than from the writer's zone.
 func TestSlowLinkIsCrossedOnce(t *testing.T) {
@@ -128,10 +118,10 @@ func TestSlowLinkIsCrossedOnce(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			eventually(t, "two copies and a third on its way", func() bool {
+			require.Until(t, "two copies and a third on its way", func() bool {
 				held, fetching := countCopies(c, h, owner)
 				return held == 2 && fetching == 1
-			})
+			}, require.Within(20*time.Second))
 		})
 	}
 	writers.Wait()
@@ -176,7 +166,7 @@ func TestShortPauseCausesNoResend(t *testing.T) {
 func TestFastLinksCarryAllReplicas(t *testing.T) {
 	t.Parallel()
 	c := threeZones(t, 0, same)
-	eventually(t, "three copies by the writer", func() bool {
+	require.Until(t, "three copies by the writer", func() bool {
 		owner := blocktest.Owner()
 		h, err := c.Put(t.Context(), owner, blocktest.Random(50_000))
 		if err != nil {
@@ -189,7 +179,7 @@ func TestFastLinksCarryAllReplicas(t *testing.T) {
 			time.Sleep(time.Millisecond) // the last copy may arrive after Put has returned
 		}
 		return false
-	})
+	}, require.Within(20*time.Second))
 }
 
 // TestForwardedBlocksReachAQuorumUnderFaults checks, under several faults, that an acknowledged block is on a majority
@@ -218,10 +208,10 @@ func TestForwardedBlocksReachAQuorumUnderFaults(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				eventually(t, "the copies that there can be", func() bool {
+				require.Until(t, "the copies that there can be", func() bool {
 					held, fetching := countCopies(c, h, owner)
 					return held == test.held && fetching == test.fetching
-				})
+				}, require.Within(20*time.Second))
 			}
 		})
 	}

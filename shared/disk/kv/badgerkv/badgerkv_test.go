@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/disk/kv/kvtest"
@@ -261,12 +262,9 @@ func checkVerifyFindsDamage(t *testing.T, at float64) {
 	if err := verify(); !fault.Is(err, fault.Corrupt) || !strings.Contains(err.Error(), filepath.Base(tables[0])) {
 		t.Errorf("damage at %v of a table: %v", at, err)
 	}
-	for tries := 0; verify() != nil; tries++ {
-		if tries == 1000 {
-			t.Fatal("the damage stays")
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	require.Eventually(t, "the store verifies again", func() error {
+		return verify()
+	})
 	if len(s.Damage()) == 0 {
 		t.Error("nothing is said to be lost")
 	}

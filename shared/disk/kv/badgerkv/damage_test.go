@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/disk/kv/badgerkv"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -351,12 +352,16 @@ func TestBitRotIsDetected(t *testing.T) {
 		}
 	}
 	s = open(t, dir, small)
-	for tries := 0; len(s.Damage()) == 0; tries++ {
-		if checkAgainstModel(t, s, model); t.Failed() || tries == 1000 {
-			t.Fatal("the damage is not noticed")
+	require.Until(t, "the corruption is detected", func() bool {
+		if len(s.Damage()) > 0 {
+			return true
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		checkAgainstModel(t, s, model)
+		if t.Failed() {
+			t.FailNow()
+		}
+		return false
+	})
 	rewriteLost(t, s, model)
 	if all := checkAgainstModel(t, s, model); all.refused > 0 {
 		t.Errorf("%d answers are refused of a store that is mended", all.refused)
@@ -380,12 +385,16 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 	if err := os.Truncate(tables[0], 100<<10); err != nil {
 		t.Fatal(err)
 	}
-	for tries := 0; len(s.Damage()) == 0; tries++ {
-		if checkAgainstModel(t, s, model); t.Failed() || tries == 1000 {
-			t.Fatal("the damage is not noticed")
+	require.Until(t, "the corruption is detected", func() bool {
+		if len(s.Damage()) > 0 {
+			return true
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		checkAgainstModel(t, s, model)
+		if t.Failed() {
+			t.FailNow()
+		}
+		return false
+	})
 	rewriteLost(t, s, model)
 	if all := checkAgainstModel(t, s, model); all.refused > 0 {
 		t.Errorf("%d answers are refused of a store that is mended", all.refused)
@@ -396,16 +405,11 @@ func TestPagesThatCannotBeRead(t *testing.T) {
 // damaged key ranges.
 func awaitStableDamage(t *testing.T, s *badgerkv.Store) []badgerkv.Damage {
 	t.Helper()
-	for tries := 0; ; tries++ {
+	require.Eventually(t, "the store is available", func() error {
 		_, err := list(s, "", false)
-		if !fault.Is(err, fault.Unavailable) {
-			return s.Damage()
-		}
-		if tries == 1000 {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return require.That(!fault.Is(err, fault.Unavailable), "got %v", err)
+	})
+	return s.Damage()
 }
 
 // rewriteLost writes all lost keys again, as recovery from other nodes would.

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
-	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/disk/kv"
 )
 
@@ -39,16 +39,13 @@ func TestRemovedFilesAreRestored(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-				if _, err := os.Stat(filepath.Join(dir, tablesFile)); err == nil || pattern != "*" {
-					if left, err := removedFiles(dir); err == nil && len(left) == 0 {
-						break
-					}
+			require.Eventually(t, "the removed files are restored", func() error {
+				if _, err := os.Stat(filepath.Join(dir, tablesFile)); err != nil && pattern == "*" {
+					return err
 				}
-				if time.Now().After(deadline) {
-					t.Fatal("the files are not put back")
-				}
-			}
+				left, err := removedFiles(dir)
+				return require.That(err == nil && len(left) == 0, "missing: %v, %v", left, err)
+			})
 			fill(t, s, 600, 700)
 			if err := s.Close(); err != nil {
 				t.Fatal(err)

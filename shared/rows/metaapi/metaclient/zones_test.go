@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -87,15 +88,13 @@ func TestNetworkPartition(t *testing.T) {
 		for _, n := range c.nodes {
 			c.net.Cut(n, false)
 		}
-		for began := time.Now(); ; time.Sleep(outage.Every / 5) {
+		require.Eventually(t, "reads succeed after the partition", func() error {
 			row, err := client.Get(ctx, key("k"))
-			if err == nil && string(row.Value.Head) == "new" {
-				break
+			if err == nil && string(row.Value.Head) != "new" {
+				t.Fatalf("after the partition: got %+v, want the new value", row)
 			}
-			if err == nil || time.Since(began) > 10*time.Second {
-				t.Fatalf("once the others are back: %+v, %v", row, err)
-			}
-		}
+			return err
+		}, require.Within(10*time.Second))
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
@@ -172,15 +173,13 @@ func (h *cluster) put(name string, body []byte) {
 func (h *cluster) awaitAll(name string, body []byte) {
 	h.t.Helper()
 	for i, r := range h.nodes {
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) { // forwarding is asynchronous
+		require.Eventually(h.t, fmt.Sprintf("%s is forwarded to node %d", name, i), func() error {
 			got, err := r.Replica.Handle(h.t.Context(), key(name), register.Request{Kind: register.Read, Epoch: 1})
-			if err == nil && got.Row.Value != nil && bytes.Equal(got.Row.Value.Body, body) {
-				break
+			if err != nil {
+				return err
 			}
-			if time.Now().After(end) {
-				h.t.Fatalf("node %d lacks %s: %v", i, name, err)
-			}
-		}
+			return require.That(got.Row.Value != nil && bytes.Equal(got.Row.Value.Body, body), "the body is missing or differs")
+		}, require.Within(30*time.Second))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
@@ -261,20 +262,10 @@ func testCounters(t *testing.T, rows metaapi.Rows) {
 // wantCounters waits for counters: they follow the writes, but not at once.
 func wantCounters(t *testing.T, rows metaapi.Rows, table metaapi.Table, want metaapi.Counters) {
 	t.Helper()
-	deadline := time.Now().Add(5 * time.Second)
-	for {
-		got, err := rows.Counters(context.Background(), table, suiteBucket)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got == want {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("counters stay %+v, want %+v", got, want)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	require.Eventually(t, fmt.Sprintf("the counters %+v", want), func() error {
+		got := require.Value(rows.Counters(context.Background(), table, suiteBucket))(t)
+		return require.That(got == want, "got %+v", got)
+	}, require.Within(5*time.Second))
 }
 
 // testPast: other versions of objects are counted apart, and objects that are deleted

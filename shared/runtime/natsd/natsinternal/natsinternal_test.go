@@ -166,19 +166,6 @@ func awaitMessage(t *testing.T, sub *nats.Subscription, event string, done func(
 	}
 }
 
-// poll repeats a step until it reports success.
-func poll(t *testing.T, event string, step func(context.Context) bool) {
-	t.Helper()
-	for end := time.Now().Add(awaitTimeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		ok := step(ctx)
-		if cancel(); ok {
-			return
-		}
-	}
-	t.Fatalf("timed out waiting for %s", event)
-}
-
 const metaAppends, metaVotes = "$NRG.AE._meta_", "$NRG.V._meta_"
 
 // TestRaftTimers observes a real cluster, and counts messages instead of measuring time. A slow
@@ -204,13 +191,15 @@ func TestRaftTimers(t *testing.T) {
 	js, err := jetstream.New(connect(t, pair[0], "app"))
 	require.NoError(t, err)
 	record := []byte("a record that must cross the link")
-	poll(t, "a replicated record", func(ctx context.Context) bool {
+	require.Until(t, "a replicated record", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
 		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "test", Storage: jetstream.MemoryStorage, Replicas: 2})
 		if err == nil {
 			_, err = js.Publish(ctx, "test", record, jetstream.WithMsgID("stored once"))
 		}
 		return err == nil
-	})
+	}, require.Within(awaitTimeout))
 	awaitMessage(t, traffic, "the append of that record", func(m *nats.Msg) bool {
 		found := IsRaft(m.Subject) && bytes.Contains(m.Data, record)
 		if found && IsHeartbeat(m.Subject, m.Reply, m.Data) {
@@ -221,12 +210,12 @@ func TestRaftTimers(t *testing.T) {
 	require.NoError(t, traffic.Unsubscribe())
 
 	var leader, follower *server.Server
-	poll(t, "a leader", func(context.Context) bool {
+	require.Until(t, "a leader", func() bool {
 		if leader, follower = pair[0], pair[1]; follower.JetStreamIsLeader() {
 			leader, follower = follower, leader
 		}
 		return leader.JetStreamIsLeader()
-	})
+	}, require.Within(awaitTimeout))
 	follower.Shutdown()
 	follower.WaitForShutdown()
 	checkLoneLeader(t, leader)

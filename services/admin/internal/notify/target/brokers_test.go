@@ -191,18 +191,7 @@ func (b *broker) testOutage(address string) {
 			b.t.Fatal("the broker does not start again")
 		}
 	}
-	eventually(b.t, func() error { return send(brokerTimeout) })
-}
-
-func eventually(t *testing.T, f func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(brokerTimeout); ; time.Sleep(100 * time.Millisecond) { // polls another process
-		if err := f(); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	require.Eventually(b.t, "the broker accepts a message", func() error { return send(brokerTimeout) }, require.Within(brokerTimeout))
 }
 
 // wantOutput runs the broker's command-line client and checks that the output contains the expected

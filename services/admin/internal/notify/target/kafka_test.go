@@ -73,7 +73,7 @@ func TestKafka(t *testing.T) {
 		return run("kafka.Kafka", path)
 	})
 	first := parseTarget(t, b.fill("kafka://u:s3cr3t@127.0.0.1:$PLAIN/events"))
-	eventually(t, func() error { return first.Send(t.Context(), Message{Key: "photos/a", Body: []byte(`"hello"`)}) })
+	require.Eventually(t, "the broker accepts a message", func() error { return first.Send(t.Context(), Message{Key: "photos/a", Body: []byte(`"hello"`)}) }, require.Within(brokerTimeout))
 	b.try(map[string]string{
 		"kafka://w:s3cr3t@127.0.0.1:$PLAIN/events?sasl=scram-sha-512": "",
 		"kafkas://u:s3cr3t@127.0.0.1:$SECURE/events?ca=$DIR/cert.pem": "",

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 func TestInvitationRoundTrip(t *testing.T) {
@@ -142,38 +144,24 @@ func join(t *testing.T, o Options, line string) error {
 	})
 }
 
-// await polls until cond is true.
-func await(t *testing.T, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !cond(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("that never became so")
-		}
-	}
-}
-
 // echoes retries a connection between two machines until the connection works.
 func echoes(t *testing.T, from, to *site) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	for {
+	require.Eventually(t, from.o.Name+" reaches "+to.o.Name, func() error {
 		c, err := from.Dial(ctx, to.Self(), "echo")
-		if err == nil {
-			payload := []byte("hello")
-			if _, err = c.Write(payload); err == nil {
-				_, err = io.ReadFull(c, payload)
-			}
-			c.Close()
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			return
+		defer c.Close()
+
+		payload := []byte("hello")
+		if _, err = c.Write(payload); err == nil {
+			_, err = io.ReadFull(c, payload)
 		}
-		if ctx.Err() != nil {
-			t.Fatalf("%s to %s: %v", from.o.Name, to.o.Name, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return err
+	}, require.During(ctx))
 }
 
 func TestMachinesFindEachOther(t *testing.T) {
@@ -215,7 +203,7 @@ func TestMachinesFindEachOther(t *testing.T) {
 	b = start(t, ob)
 	echoes(t, b, a)
 	for _, other := range []*site{a, c} { // otherwise machine c could reach no machine after machine a has moved
-		await(t, func() bool { return slices.Equal(other.snapshot().find(b.Self()).Addrs, b.addrs()) })
+		require.Until(t, "the new addresses of b are known", func() bool { return slices.Equal(other.snapshot().find(b.Self()).Addrs, b.addrs()) }, require.Within(20*time.Second))
 	}
 	a.stop()
 	a = start(t, options(a.dir, "a"))
@@ -310,7 +298,7 @@ func TestRemovedMachineIsLockedOut(t *testing.T) {
 		t.Errorf("it joins with its old folder: %v", err)
 	}
 	d = start(t, options(d.dir, "d"))
-	await(t, func() bool { return d.snapshot().member(c.Self()) == nil })
+	require.Until(t, "d knows that c was removed", func() bool { return d.snapshot().member(c.Self()) == nil }, require.Within(20*time.Second))
 	b.stop()
 	b = start(t, options(b.dir, "b"))
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // joinSite starts a machine that has joined with an invitation from the given machine.
@@ -44,7 +46,7 @@ func TestSurveyFindsRelayedMachines(t *testing.T) {
 	b, c := joinSite(t, a, "b", deadEnd(t)), joinSite(t, a, "c", deadEnd(t))
 	for _, from := range []*site{a, b} {
 		var up Survey
-		await(t, func() bool { up = from.Survey(t.Context()); return len(up) == 3 })
+		require.Until(t, "three machines are up", func() bool { up = from.Survey(t.Context()); return len(up) == 3 }, require.Within(20*time.Second))
 		if ids := up.Dependents(a.Self()); len(ids) != 2 || !slices.Contains(ids, b.Self()) || !slices.Contains(ids, c.Self()) {
 			t.Errorf("seen from %s, %v depend on a", from.o.Name, ids)
 		}
@@ -62,9 +64,9 @@ func TestSurveyFindsRelayedMachines(t *testing.T) {
 func TestNewLinkEndsRelayedConnections(t *testing.T) {
 	a := start(t, options(t.TempDir(), "a"))
 	b, c := joinSite(t, a, "b", deadEnd(t)), joinSite(t, a, "c", deadEnd(t))
-	await(t, func() bool {
+	require.Until(t, "b and c know each other", func() bool {
 		return len(b.Survey(t.Context())) == 3 && b.Lookup(c.Self()) != nil && c.Lookup(b.Self()) != nil
-	})
+	}, require.Within(20*time.Second))
 	relayed, err := b.Dial(t.Context(), c.Self(), "echo")
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +99,7 @@ func TestLinkReturnsAfterADuplicateEnds(t *testing.T) {
 	a := start(t, options(t.TempDir(), "a"))
 	b := joinSite(t, a, "b", deadEnd(t))
 	var first *link
-	await(t, func() bool { first = a.linkTo(b.Self()); return first != nil })
+	require.Until(t, "a link from a to b", func() bool { first = a.linkTo(b.Self()); return first != nil }, require.Within(20*time.Second))
 
 	// Only machine a records this second link.
 	duplicate, err := b.dialDirect(t.Context(), a.Self())
@@ -117,7 +119,7 @@ func TestLinkReturnsAfterADuplicateEnds(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("b keeps a link that a has forgotten")
 	}
-	await(t, func() bool { return a.Linked(b.Self()) && b.Linked(a.Self()) })
+	require.Until(t, "a and b are linked", func() bool { return a.Linked(b.Self()) && b.Linked(a.Self()) }, require.Within(20*time.Second))
 }
 
 func TestSecondRelayEndsTheDependence(t *testing.T) {
@@ -133,7 +135,7 @@ func TestSecondRelayEndsTheDependence(t *testing.T) {
 func TestCloneIsRefused(t *testing.T) {
 	a := start(t, options(t.TempDir(), "a"))
 	b := joinSite(t, a, "b", deadEnd(t))
-	await(t, func() bool { return a.Linked(b.Self()) && len(a.Lookup(a.Self()).Addrs) > 0 })
+	require.Until(t, "a has an address and a link to b", func() bool { return a.Linked(b.Self()) && len(a.Lookup(a.Self()).Addrs) > 0 }, require.Within(20*time.Second))
 	open := func(of *site) *Network {
 		o := options(t.TempDir(), "clone")
 		state, err := os.ReadFile(filepath.Join(of.dir, File))
@@ -171,7 +173,7 @@ func TestCloneIsRefused(t *testing.T) {
 func TestMachineBehindNATRecoversFromAFailedDial(t *testing.T) {
 	a := start(t, options(t.TempDir(), "a"))
 	b := joinSite(t, a, "b", deadEnd(t))
-	await(t, func() bool { return b.linkTo(a.Self()) != nil })
+	require.Until(t, "a link from b to a", func() bool { return b.linkTo(a.Self()) != nil }, require.Within(20*time.Second))
 	expired, cancel := context.WithTimeout(t.Context(), 0)
 	defer cancel()
 	if _, err := b.dialDirect(expired, a.Self()); err == nil {

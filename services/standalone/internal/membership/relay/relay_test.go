@@ -15,6 +15,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/standalone/internal/secrets"
 	"hangar.example/hangar.git/shared/runtime/natsd"
 )
@@ -112,15 +113,6 @@ func (b *broker) quietRoutes(other *broker) int {
 	return n
 }
 
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) { // servers have no event for this
-		if time.Now().After(end) {
-			t.Fatalf("in vain: %s", what)
-		}
-	}
-}
-
 // TestRelays: servers with and without a relay find each other, also by gossip alone.
 func TestRelays(t *testing.T) {
 	for name, c := range map[string]trust{"open": {}, "secret": {secret: "open sesame"}, "TLS": {certificates: certificates(t)}} {
@@ -128,20 +120,20 @@ func TestRelays(t *testing.T) {
 			first := c.start(t, "first", true, unreachable)
 			plain := c.start(t, "plain", false, first.addr)
 			second := c.start(t, "second", true, strings.Replace(first.addr, "127.0.0.1", "localhost", 1))
-			await(t, "the second server is known", func() bool { return first.quietRoutes(second) == 2 && plain.reaches(second) })
+			require.Until(t, "the second server is known", func() bool { return first.quietRoutes(second) == 2 && plain.reaches(second) })
 			third := c.start(t, "third", true, first.addr)
 			all := []*broker{first, plain, second, third}
 			for _, from := range all {
 				for _, to := range all {
-					await(t, from.name+" reaches "+to.name, func() bool { return from.reaches(to) })
+					require.Until(t, from.name+" reaches "+to.name, func() bool { return from.reaches(to) })
 				}
 			}
-			await(t, "the routes of Raft and of all else are quiet", func() bool { return second.quietRoutes(third) == 2 })
+			require.Until(t, "the routes of Raft and of all else are quiet", func() bool { return second.quietRoutes(third) == 2 })
 			if n := first.quietRoutes(plain); n != 0 {
 				t.Errorf("%d routes to a server without a relay carry frames", n)
 			}
 			last := c.start(t, "last", true, plain.addr)
-			await(t, "a relay calls a server without a relay", func() bool { return last.reaches(plain) && last.reaches(third) })
+			require.Until(t, "a relay calls a server without a relay", func() bool { return last.reaches(plain) && last.reaches(third) })
 		})
 	}
 }
@@ -160,7 +152,7 @@ func TestRelaysRefuseUnauthenticatedPeers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			member := c.home.start(t, "home", true, unreachable)
 			stranger := c.stranger.start(t, "stranger", true, member.addr)
-			await(t, "both logs say why", func() bool { return member.logged(c.says) && stranger.logged("no connection to another NATS server") })
+			require.Until(t, "both logs say why", func() bool { return member.logged(c.says) && stranger.logged("no connection to another NATS server") })
 			if stranger.reaches(member) {
 				t.Error("the stranger reaches a client")
 			}

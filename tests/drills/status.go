@@ -9,23 +9,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/tests/harness"
 )
-
-// Poll calls the given function until it returns nil or the timeout has passed, and returns the
-// last result.
-func Poll(timeout time.Duration, ask func() error) error {
-	deadline := time.Now().Add(timeout)
-	for pause := 20 * time.Millisecond; ; pause = min(pause*5/4, 200*time.Millisecond) {
-		if err := ask(); err == nil || time.Now().After(deadline) {
-			return err
-		}
-		time.Sleep(pause)
-	}
-}
 
 // DroppedTombstones reads from the metrics of a process how many tombstones the process has dropped
 // since its start. The parameter `ops` is the host:port of HANGAR_OPS_ADDR.
