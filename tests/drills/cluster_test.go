@@ -2,7 +2,6 @@ package drills
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -68,12 +67,12 @@ func (c *cluster) live(day int) {
 		c.put(fmt.Sprintf("object-%d-%d", day, i), strings.Repeat("x", 100*i))
 	}
 	id, secret := c.makeKey()
-	c.p.Stop()
+	c.Stop()
 	c.yesterday = c.t.TempDir()
 	for _, name := range []string{"nats-1", "meta-1", "meta-2", "meta-3"} {
-		CopyFolder(c.t, filepath.Join(c.dir, name), filepath.Join(c.yesterday, name))
+		CopyFolder(c.t, filepath.Join(c.Dir, name), filepath.Join(c.yesterday, name))
 	}
-	c.devCluster = startDev(c.t, c.dir)
+	c.devCluster = startDev(c.t, c.Dir)
 	c.revoke(id, secret)
 	for i := range 10 {
 		c.remove(fmt.Sprintf("object-%d-%d", day, i))
@@ -90,13 +89,12 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 	harness.Long(t)
 	c := newCluster(t)
 	c.live(100)
-	c.p.Stop()
+	c.Stop()
 	nodes := []string{"meta-1", "meta-2", "meta-3"}
 	for _, name := range nodes {
 		c.takeBack(name)
 	}
-	p := harness.Run(c.t, devEnv(), harness.Bin(c.t, "hangar"), devArgs(c.dir)...)
-	c.t.Cleanup(p.Stop)
+	p := harness.LaunchCluster(t, c.Dir, filepath.Dir(harness.Bin(t, "hangar")), devEnv(), devArgs()...).Process
 	for _, name := range nodes {
 		c.awaitLog(c.t, name, "refuses to serve its outdated rows")
 	}
@@ -104,13 +102,13 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 	for _, name := range nodes {
 		c.awaitLog(c.t, name, "confirm that with")
 	}
-	if out := p.Output(); strings.Contains(out, "Ctrl-C stops it") {
-		c.t.Errorf("it serves old rows:\n%s", out)
+	if p.Ready() {
+		c.t.Errorf("expected no start on outdated rows, got:\n%s", p.Output())
 	}
 	for _, name := range nodes {
-		require.NoError(c.t, os.WriteFile(filepath.Join(c.dir, name, "rows", "age"), []byte("restored\n"), 0o600))
+		require.NoError(c.t, os.WriteFile(filepath.Join(c.Dir, name, "rows", "age"), []byte("restored\n"), 0o600))
 	}
-	c.devCluster = startDev(c.t, c.dir)
+	c.devCluster = startDev(c.t, c.Dir)
 	delete(c.Objects, "since-100") // lost, as the operator has accepted
 	for i := range 10 {            // the rollback undoes these deletions
 		key := fmt.Sprintf("object-100-%d", i)
@@ -122,8 +120,8 @@ func TestRollbackOfAllMetadataNodesNeedsConfirmation(t *testing.T) {
 
 // takeBack replaces a stopped process's data directory with its copy in c.yesterday.
 func (c *cluster) takeBack(name string) {
-	require.NoError(c.t, errors.Join(os.Rename(filepath.Join(c.dir, name), filepath.Join(c.yesterday, "lost-"+name)),
-		os.Rename(filepath.Join(c.yesterday, name), filepath.Join(c.dir, name))))
+	require.NoError(c.t, errors.Join(os.Rename(filepath.Join(c.Dir, name), filepath.Join(c.yesterday, "lost-"+name)),
+		os.Rename(filepath.Join(c.yesterday, name), filepath.Join(c.Dir, name))))
 }
 
 // oldMachine rolls back NATS and a metadata node, and restarts a gateway. An access key that was
@@ -164,7 +162,7 @@ func (c *cluster) lostRows() {
 		harness.Bin(c.t, "meta"))
 	before := c.layout()
 	c.restart(c.t, "meta-2", func() {
-		require.NoError(c.t, os.Rename(filepath.Join(c.dir, "meta-2", "rows"), filepath.Join(c.yesterday, "lost-rows")))
+		require.NoError(c.t, os.Rename(filepath.Join(c.Dir, "meta-2", "rows"), filepath.Join(c.yesterday, "lost-rows")))
 	})
 	c.hold("a metadata node is away")
 	c.awaitPlace("meta-2", "has lost its rows", before)
@@ -179,7 +177,7 @@ func (c *cluster) lostRows() {
 // the test tries again.
 func (c *cluster) tornCopy() {
 	const words = "this node refuses to serve its outdated rows"
-	log := filepath.Join(c.dir, "meta-3.log")
+	log := filepath.Join(c.Dir, "meta-3.log")
 	said := func() int {
 		b, err := os.ReadFile(log)
 		require.NoError(c.t, err)
@@ -188,7 +186,7 @@ func (c *cluster) tornCopy() {
 	for try := range 10 {
 		before, already := c.layout(), said()
 		c.put(fmt.Sprint("torn-", try), "z")
-		c.restart(c.t, "meta-3", func() { TearJournal(c.t, filepath.Join(c.dir, "meta-3")) })
+		c.restart(c.t, "meta-3", func() { TearJournal(c.t, filepath.Join(c.Dir, "meta-3")) })
 		require.Eventually(c.t, "meta-3 reports its journal or serves", func() error {
 			if said() > already {
 				return nil
@@ -205,7 +203,7 @@ func (c *cluster) tornCopy() {
 
 // serves returns nil if the named process reports that it is healthy.
 func (c *cluster) serves(name string) error {
-	c.load(c.t)
+	c.Reload()
 	for _, p := range c.Processes {
 		if p.Name == name {
 			answer, err := ask(c.t.Context(), "http://"+p.Ops+"/health")
@@ -234,9 +232,9 @@ func (c *cluster) awaitPlace(name, notices string, before layoutState) {
 // noControlState deletes the data directories of NATS and the admin process while the cluster is
 // stopped.
 func (c *cluster) noControlState() {
-	c.p.Stop()
-	require.NoError(c.t, errors.Join(os.RemoveAll(filepath.Join(c.dir, "nats-1")), os.RemoveAll(filepath.Join(c.dir, "admin-1"))))
-	c.devCluster = startDev(c.t, c.dir)
+	c.Stop()
+	require.NoError(c.t, errors.Join(os.RemoveAll(filepath.Join(c.Dir, "nats-1")), os.RemoveAll(filepath.Join(c.Dir, "admin-1"))))
+	c.devCluster = startDev(c.t, c.Dir)
 }
 
 // layoutState holds the layout fields of GetClusterStatus.
@@ -253,16 +251,7 @@ func (c *cluster) layout() (l layoutState) {
 
 // devCluster is a `hangar dev` that may be started again on its directory.
 type devCluster struct {
-	S3        []string `json:"s3"`
-	Admin     string   `json:"admin"`
-	NATS      string   `json:"nats"`
-	Processes []struct {
-		Name string `json:"name"`
-		Ops  string `json:"ops"`
-		PID  int    `json:"pid"`
-	} `json:"processes"`
-	dir string
-	p   *harness.Process
+	*harness.Cluster
 }
 
 // devRestart is the delay before hangar dev restarts a process that has exited.
@@ -270,48 +259,22 @@ const devRestart = time.Second
 
 // devEnv and devArgs return the environment and the arguments of hangar dev.
 func devEnv() []string {
-	return []string{
-		"HANGAR_ADMIN_TOKEN=" + harness.AdminToken, "HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey,
-		"HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket,
-		"HANGAR_META_TOMBSTONE_GRACE=1s", "HANGAR_META_REPAIR_INTERVAL=1s",
-	}
+	return []string{"HANGAR_META_TOMBSTONE_GRACE=1s", "HANGAR_META_REPAIR_INTERVAL=1s"}
 }
 
-func devArgs(dir string) []string {
-	return []string{"dev", "--data", dir, "--meta", "3", "--blocks", "3", "--gateways", "1", "--restart", devRestart.String()}
+func devArgs() []string {
+	return []string{"--meta", "3", "--blocks", "3", "--gateways", "1", "--restart", devRestart.String()}
 }
 
 func startDev(t *testing.T, dir string, args ...string) *devCluster {
 	t.Helper()
-	p := harness.Run(t, devEnv(), harness.Bin(t, "hangar"), append(devArgs(dir), args...)...)
-	t.Cleanup(p.Stop)
-	c := &devCluster{dir: dir, p: p}
-	require.Eventually(t, "the cluster is ready", func() error {
-		select {
-		case <-p.Done():
-			t.Fatalf("the cluster ended:\n%s", p.Output())
-		default:
-		}
-		if !strings.Contains(p.Output(), "Ctrl-C stops it") {
-			return errors.New("the cluster is not ready")
-		}
-		return nil
-	})
-	c.load(t)
-	return c
-}
-
-func (c *devCluster) load(t *testing.T) {
-	t.Helper()
-	b, err := os.ReadFile(filepath.Join(c.dir, "cluster.json"))
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(b, c))
+	return &devCluster{harness.StartClusterOn(t, dir, devEnv(), append(devArgs(), args...)...)}
 }
 
 // kill ends a process as kill -9 does. hangar dev restarts the process after devRestart.
 func (c *devCluster) kill(t *testing.T, name string) (pid int) {
 	t.Helper()
-	c.load(t)
+	c.Reload()
 	for _, p := range c.Processes {
 		if p.Name == name {
 			require.NoError(t, child.Signal(p.PID, syscall.SIGKILL))
@@ -326,12 +289,7 @@ func (c *devCluster) kill(t *testing.T, name string) (pid int) {
 func (c *devCluster) restart(t *testing.T, name string, meanwhile func()) {
 	t.Helper()
 	pid := c.kill(t, name)
-	require.Eventually(t, "the process exits", func() error {
-		if !strings.Contains(c.p.Output(), fmt.Sprintf("%s (pid %d) exited", name, pid)) {
-			return errors.New(name + " does not end")
-		}
-		return nil
-	})
+	c.Process.AwaitOutput(fmt.Sprintf("%s (pid %d) exited", name, pid), require.Every(20*time.Millisecond))
 	meanwhile() // must finish within devRestart
 }
 
@@ -351,7 +309,7 @@ func (c *devCluster) await(t *testing.T, word string) {
 func (c *devCluster) awaitLog(t *testing.T, name, words string) {
 	t.Helper()
 	require.Eventually(t, "a log message", func() error {
-		log, err := os.ReadFile(filepath.Join(c.dir, name+".log"))
+		log, err := os.ReadFile(filepath.Join(c.Dir, name+".log"))
 		if err == nil && !strings.Contains(string(log), words) {
 			err = fmt.Errorf("%s does not say %q:\n%s", name, words, log)
 		}
@@ -362,7 +320,7 @@ func (c *devCluster) awaitLog(t *testing.T, name, words string) {
 // awaitForgotten waits until the metadata nodes have collected the given number of tombstones.
 func (c *devCluster) awaitForgotten(t *testing.T, markers int) {
 	t.Helper()
-	c.load(t)
+	c.Reload()
 	require.Eventually(t, "the tombstones are dropped", func() error {
 		all := 0
 		for _, p := range c.Processes {

@@ -44,8 +44,8 @@ func TestFolderOfAnotherStore(t *testing.T) {
 	// The supported way to move the data is backup and restore.
 	backup := filepath.Join(t.TempDir(), "move")
 	hangar(t, "--data", s.Dir, "backup", backup, "--new")
-	hangar(t, "--data", c.dir, "bucket", "delete", harness.Bucket, "--yes") // an empty bucket of the same name
-	hangar(t, "--data", c.dir, "restore", backup, "--revive")
+	hangar(t, "--data", c.Dir, "bucket", "delete", harness.Bucket, "--yes") // an empty bucket of the same name
+	hangar(t, "--data", c.Dir, "restore", backup, "--revive")
 	moved := *f
 	moved.s3 = func() string { return c.S3[0] }
 	moved.hold("it has moved into a cluster")
@@ -53,15 +53,15 @@ func TestFolderOfAnotherStore(t *testing.T) {
 
 	// Start a server on a node's directory. Then start the server with a node's directory in place of
 	// one of the server's own subdirectories.
-	c.p.Stop()
-	p := harness.Run(t, s.Env, harness.Bin(t, "hangar"), "server", "--data", filepath.Join(c.dir, "meta-1"))
+	c.Stop()
+	p := harness.Run(t, s.Env, harness.Bin(t, "hangar"), "server", "--data", filepath.Join(c.Dir, "meta-1"))
 	if exit, err := p.Wait(time.Minute); err != nil || exit != 1 || !strings.Contains(p.Output(), "belongs to a node") {
 		t.Errorf("a server in a node's folder: exit %d, %v\n%s", exit, err, p.Output())
 	}
 	for _, service := range []string{"meta", "blocks"} {
 		own, away := filepath.Join(s.Dir, service), filepath.Join(t.TempDir(), service)
 		require.NoError(t, os.Rename(own, away))
-		CopyFolder(t, filepath.Join(c.dir, service+"-1"), own)
+		CopyFolder(t, filepath.Join(c.Dir, service+"-1"), own)
 		refusesToStart(t, s, "holds the data of another store")
 		require.NoError(t, errors.Join(os.RemoveAll(own), os.Rename(away, own)))
 	}

@@ -25,11 +25,11 @@ func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cl
 	c.put("small", "x")
 	c.put("large", strings.Repeat("large", 300_000))
 	machine := []string{"nats-1", "admin-1"}
-	c.p.Stop()
+	c.Stop()
 	for _, name := range machine {
-		CopyFolder(t, filepath.Join(c.dir, name), filepath.Join(c.yesterday, name))
+		CopyFolder(t, filepath.Join(c.Dir, name), filepath.Join(c.yesterday, name))
 	}
-	c.devCluster = startDev(t, c.dir)
+	c.devCluster = startDev(t, c.Dir)
 	id, secret := c.makeKey()
 	c.makeBucket("since")
 	c.revoke(id, secret)
@@ -51,7 +51,7 @@ func adminOfYesterday(t *testing.T, late []string, faults ...func(*cluster)) *cl
 		}
 	})
 	require.Eventually(t, "three starts of the admin process", func() error {
-		log, err := os.ReadFile(filepath.Join(c.dir, "admin-1.log"))
+		log, err := os.ReadFile(filepath.Join(c.Dir, "admin-1.log"))
 		if starts := strings.Count(string(log), "serving the Admin API"); err == nil && starts < 3 {
 			err = fmt.Errorf("the admin process has served %d times", starts)
 		}
@@ -81,7 +81,7 @@ var otherMachines = []string{"meta-1", "meta-2", "meta-3", "blocks-1", "blocks-2
 func TestRunningAdminRestoresANewerCopy(t *testing.T) {
 	t.Parallel()
 	adminOfYesterday(t, otherMachines, func(c *cluster) {
-		c.restart(t, "nats-1", func() { require.NoError(t, os.RemoveAll(filepath.Join(c.dir, "nats-1", "jetstream"))) })
+		c.restart(t, "nats-1", func() { require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, "nats-1", "jetstream"))) })
 	})
 }
 
@@ -92,15 +92,15 @@ func TestLostMachines(t *testing.T) {
 	c := adminOfYesterday(t, nil)
 
 	for _, name := range []string{"meta-2", "meta-3", "blocks-2", "blocks-3"} {
-		c.restart(t, name, func() { require.NoError(t, os.RemoveAll(filepath.Join(c.dir, name))) })
+		c.restart(t, name, func() { require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, name))) })
 	}
 	c.await(t, "cannot serve")
-	if said := hangar(t, "--data", c.dir, "layout", "rescue", "--yes"); !strings.Contains(said, "hangar backup") {
+	if said := hangar(t, "--data", c.Dir, "layout", "rescue", "--yes"); !strings.Contains(said, "hangar backup") {
 		t.Errorf("the next step is not named: %s", said)
 	}
 	c.hold("two of three zones are lost")
 	place := filepath.Join(t.TempDir(), "backup")
-	hangar(t, "--data", c.dir, "backup", place, "--new")
+	hangar(t, "--data", c.Dir, "backup", place, "--new")
 
 	s := harness.Start(t, "HANGAR_DEFAULT_BUCKET=")
 	hangar(t, "--data", s.Dir, "restore", place)

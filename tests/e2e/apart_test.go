@@ -33,7 +33,7 @@ func newApart(t *testing.T, net *netns.Network, servers int) *apart {
 		c.nats, urls = append(c.nats, h), append(urls, "nats://"+h.AddrPort(4222))
 		secrets = append(secrets, "--nats-host", h.Addr().String())
 	}
-	c.office.must(secrets...)
+	c.office.Hangar(secrets...)
 	for _, h := range c.nats {
 		c.startNATS(h)
 	}
@@ -50,15 +50,15 @@ func newApart(t *testing.T, net *netns.Network, servers int) *apart {
 			"HANGAR_NATS_PASSWORD_FILE="+c.secret(service+"/nats.password"), "HANGAR_NATS_INBOX=_INBOX_"+service, "HANGAR_ZONE=office", "HANGAR_OPS_ADDR=")
 		harness.RunWith(t, service, cmd, c.office.Start)
 	}
-	c.office.must("init", "secrets", "--s3", "http://127.0.0.1:3900")
-	c.office.must("init", "cluster", "--meta", "1", "--blocks", "1", "--disks", "--quiet")
-	c.office.must("key", "import", harness.AccessKey, harness.SecretKey)
-	c.office.must("bucket", "create", harness.Bucket)
-	c.office.must("bucket", "allow", harness.Bucket, harness.AccessKey, "--read", "--write")
+	c.office.Hangar("init", "secrets", "--s3", "http://127.0.0.1:3900")
+	c.office.Hangar("init", "cluster", "--meta", "1", "--blocks", "1", "--disks", "--quiet")
+	c.office.Hangar("key", "import", harness.AccessKey, harness.SecretKey)
+	c.office.Hangar("bucket", "create", harness.Bucket)
+	c.office.Hangar("bucket", "allow", harness.Bucket, harness.AccessKey, "--read", "--write")
 	return c
 }
 
-func (c *apart) secret(name string) string { return filepath.Join(c.office.dir, name) }
+func (c *apart) secret(name string) string { return filepath.Join(c.office.Dir, name) }
 
 func (c *apart) startNATS(h *home) {
 	env := []string{
@@ -73,7 +73,7 @@ func (c *apart) startNATS(h *home) {
 		env = append(env, "HANGAR_NATS_CLUSTER_LISTEN=0.0.0.0:6222", "HANGAR_NATS_ROUTES="+strings.Join(routes, ","),
 			"HANGAR_NATS_CLUSTER_SECRET_FILE="+c.secret("nats/cluster.secret"))
 	}
-	h.begin(env, "nats", "--listen", "0.0.0.0:4222")
+	h.Launch(env, "nats", "--listen", "0.0.0.0:4222")
 }
 
 // keptToRights fails the test if NATS has logged a permission violation, or if a joined machine has
@@ -81,7 +81,7 @@ func (c *apart) startNATS(h *home) {
 func (c *apart) keptToRights(guests ...*home) {
 	t := c.office.t
 	for _, h := range c.nats {
-		if out := h.run.Output(); strings.Contains(out, "iolation") {
+		if out := h.Output(); strings.Contains(out, "iolation") {
 			t.Errorf("%s has refused a message:\n%s", h.Name(), out)
 		}
 	}
@@ -89,7 +89,7 @@ func (c *apart) keptToRights(guests ...*home) {
 		secret, err := os.ReadFile(c.secret(name))
 		for _, h := range guests {
 			for _, file := range []string{"machine.json", "credentials.json"} {
-				b, failed := os.ReadFile(filepath.Join(h.dir, file))
+				b, failed := os.ReadFile(filepath.Join(h.Dir, file))
 				if err = errors.Join(err, failed); strings.Contains(string(b), strings.TrimSpace(string(secret))) {
 					t.Errorf("%s of %s holds %s", file, h.Name(), name)
 				}
@@ -106,10 +106,10 @@ func (c *apart) keptToRights(guests ...*home) {
 func (h *home) ended(ctx context.Context, want string) {
 	h.t.Helper()
 	select {
-	case <-h.run.Done():
+	case <-h.Process.Done():
 	case <-ctx.Done():
 	}
-	if out := h.run.Output(); ctx.Err() != nil || !strings.Contains(out, want) {
+	if out := h.Output(); ctx.Err() != nil || !strings.Contains(out, want) {
 		h.t.Fatalf("%s was to end with %q:\n%s", h.Name(), want, out)
 	}
 }
@@ -128,7 +128,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 		conn.Close()
 		t.Error("port 3901 is open before the first invitation")
 	}
-	if _, err := os.Stat(filepath.Join(c.nats[0].dir, "door")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(c.nats[0].Dir, "door")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a server writes for its door before the first invitation: %v", err)
 	}
 
@@ -137,10 +137,10 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	kiosk.refused("already used by another machine", line...)
 	kiosk.start(nil, append(kiosk.join(office), "--services", "gateway")...)
 	attic.refused("run the command where you ran hangar invite", "status")
-	office.must("layout", "config", "--copies", "2")
-	office.must("layout", "apply", "--yes", "--wait")
+	office.Hangar("layout", "config", "--copies", "2")
+	office.Hangar("layout", "apply", "--yes", "--wait")
 	require.Eventually(t, "the health check of the image", func() error {
-		_, err := attic.command("health", "http://127.0.0.1:3903/health")
+		_, err := attic.TryHangar("health", "http://127.0.0.1:3903/health")
 		return err
 	})
 	office.says(ctx, "replicated data", 1, "machine", "list")
@@ -148,13 +148,13 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	all.check(ctx, attic)
 	c.keptToRights(attic, kiosk)
 
-	c.nats[0].run.Kill()
+	c.nats[0].Kill()
 	all.add(ctx, attic, "without the server that invited", 2<<20)
 	all.check(ctx, kiosk)
 
-	kiosk.run.Kill()
+	kiosk.Kill()
 	require.Eventually(t, "the kiosk is locked out", func() error {
-		out, err := office.command("machine", "remove", "kiosk", "--lost", "--yes")
+		out, err := office.TryHangar("machine", "remove", "kiosk", "--lost", "--yes")
 		if err != nil || !strings.Contains(out, "Unreachable: nats-1") {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
@@ -162,7 +162,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	})
 	c.startNATS(c.nats[0])
 	require.Eventually(t, "nats-1 hears of the removal", func() error {
-		b, err := os.ReadFile(filepath.Join(c.nats[0].dir, "door", "machine.json"))
+		b, err := os.ReadFile(filepath.Join(c.nats[0].Dir, "door", "machine.json"))
 		if err == nil && !strings.Contains(string(b), `"gone"`) {
 			err = errors.New(string(b))
 		}
@@ -170,7 +170,7 @@ func TestJoinSeparateProcesses(t *testing.T) {
 	})
 	net.Cut("kiosk", "nats-2")
 	net.Cut("kiosk", "nats-3")
-	kiosk.begin(nil, "server")
+	kiosk.Launch(nil, "server")
 	kiosk.ended(ctx, "was removed from its cluster")
 }
 
@@ -186,29 +186,29 @@ func TestGuestsOfOneService(t *testing.T) {
 	all.add(ctx, office, "before", 3<<20)
 	rows.start(nil, append(rows.join(office), "--services", "meta")...)
 	content.start(nil, append(content.join(office), "--services", "blocks")...)
-	office.must("layout", "config", "--copies", "2")
-	office.must("layout", "apply", "--yes", "--wait")
+	office.Hangar("layout", "config", "--copies", "2")
+	office.Hangar("layout", "apply", "--yes", "--wait")
 	office.says(ctx, "replicated data", 2, "machine", "list")
 	all.add(ctx, office, "on both", 2<<20)
 	c.keptToRights(rows, content)
 
-	rows.run.Stop()
-	content.run.Stop()
+	rows.Stop()
+	content.Stop()
 	rows.refused("different --services or --witness", append(rows.join(office), "--services", "gateway")...)
-	c.nats[0].run.Kill()
-	if err := os.RemoveAll(filepath.Join(c.nats[0].dir, "door")); err != nil {
+	c.nats[0].Kill()
+	if err := os.RemoveAll(filepath.Join(c.nats[0].Dir, "door")); err != nil {
 		t.Fatal(err)
 	}
 	c.startNATS(c.nats[0])
-	rows.begin(nil, "server")
-	rows.await("Waiting for the cluster")
-	rows.run.Stop()
+	rows.Launch(nil, "server")
+	rows.Process.AwaitOutput("Waiting for the cluster")
+	rows.Stop()
 	office.says(ctx, "NAME", 1, "machine", "list")
 	rows.start(nil, office.invite()...)
 	content.start(nil, office.invite()...)
 	all.add(ctx, office, "they are back", 2<<20)
 
-	office.must("layout", "config", "--copies", "1")
+	office.Hangar("layout", "config", "--copies", "1")
 	office.leaves(rows)
 	office.leaves(content)
 	all.check(ctx, office)
@@ -226,8 +226,8 @@ func TestAWitnessJoinsSeparateProcesses(t *testing.T) {
 	attic.start(nil, attic.join(office)...)
 	small.start(nil, append(small.join(office), "--witness")...)
 	office.says(ctx, "2 and a witness (3 for metadata) instead of 1", 1, "layout", "preview")
-	office.must("layout", "apply", "--yes", "--wait")
-	attic.run.Kill()
+	office.Hangar("layout", "apply", "--yes", "--wait")
+	attic.Kill()
 	all.add(ctx, office, "without the attic", 2<<20)
 	all.check(ctx, small)
 	office.says(ctx, "zone office gets no answer from attic", 1, "health") // the witness is not reported as partitioned
@@ -249,17 +249,17 @@ func TestEveryChoiceOfServices(t *testing.T) {
 		joined[services] = h
 	}
 	first.says(ctx, "buckets, keys and layout", 3, "machine", "list")
-	first.must("layout", "config", "--copies", "3")
-	first.must("layout", "apply", "--yes", "--wait")
+	first.Hangar("layout", "config", "--copies", "3")
+	first.Hangar("layout", "apply", "--yes", "--wait")
 	for service, want := range map[string]int{" meta ": 4, " blocks ": 4} {
 		first.says(ctx, service, want, "layout", "show")
 	}
 	all.add(ctx, joined["meta,gateway"], "after", 2<<20)
-	first.run.Kill()
+	first.Kill()
 	all.check(ctx, joined["blocks,gateway"])
-	joined["blocks"].run.Stop()
+	joined["blocks"].Stop()
 	joined["blocks"].start(nil, "server")
-	if out := joined["blocks"].run.Output(); !strings.Contains(out, "S3 endpoint   none") {
+	if out := joined["blocks"].Output(); !strings.Contains(out, "S3 endpoint   none") {
 		t.Errorf("a later start has forgotten the choice:\n%s", out)
 	}
 }

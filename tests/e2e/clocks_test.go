@@ -111,16 +111,16 @@ func TestExpiryNeedsAMajorityOfClocks(t *testing.T) {
 	clockA, clockB := filepath.Join(t.TempDir(), "clock"), filepath.Join(t.TempDir(), "clock")
 	a.found("HANGAR_TEST_CLOCK_FILE=" + clockA)
 	b.start([]string{"HANGAR_TEST_CLOCK_FILE=" + clockB}, b.join(a)...)
-	a.must("layout", "apply", "--yes", "--wait")
+	a.Hangar("layout", "apply", "--yes", "--wait")
 	expireAfter(ctx, t, a.s3(), 1)
 	const objects = 32 // enough for each machine to be responsible for some
 	for i := range objects {
 		require.NoError(t, put(ctx, a.s3(), strconv.Itoa(i), nil))
 	}
 	left := func() int {
-		a.must("repair", "lifecycle", "--wait")
+		a.Hangar("repair", "lifecycle", "--wait")
 		var info struct{ Objects int }
-		require.NoError(t, json.Unmarshal([]byte(a.must("bucket", "info", harness.Bucket, "--json")), &info))
+		require.NoError(t, json.Unmarshal([]byte(a.Hangar("bucket", "info", harness.Bucket, "--json")), &info))
 		return info.Objects
 	}
 	rewrite(t, clockB, "60h")
@@ -137,8 +137,8 @@ func TestControlRestoreDoesNotLockOutAllData(t *testing.T) {
 	a, b := newHome(t, net, "a"), newHome(t, net, "b")
 	a.found()
 	b.start(nil, b.join(a)...)
-	b.run.Stop()
-	if out, err := b.command("control", "restore", "--force", "--yes"); err == nil || !strings.Contains(out, "stores no objects") {
+	b.Stop()
+	if out, err := b.TryHangar("control", "restore", "--force", "--yes"); err == nil || !strings.Contains(out, "stores no objects") {
 		t.Errorf("restore on a machine outside the layout: %v\n%s", err, out)
 	}
 }

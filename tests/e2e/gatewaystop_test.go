@@ -17,7 +17,6 @@ import (
 func TestStoppedGatewayIsNotListedAsDown(t *testing.T) {
 	t.Parallel()
 	cluster := harness.StartCluster(t, "--gateways", "3", "--meta", "1", "--blocks", "1", "--replication-factor", "1")
-	ctx := harness.Context(t)
 	names := map[int]string{}
 	for _, p := range cluster.Processes {
 		names[p.PID] = p.Name

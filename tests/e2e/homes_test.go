@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -26,53 +25,19 @@ import (
 // the test passes explicitly.
 type home struct {
 	*netns.Host
-	t   *testing.T
-	dir string
-	run *harness.Process
+	*harness.Server
+	t *testing.T
 }
 
 func newHome(t *testing.T, net *netns.Network, name string) *home {
-	return &home{Host: net.Host(t, name, "at "+name), t: t, dir: filepath.Join(t.TempDir(), name)}
+	host := net.Host(t, name, "at "+name)
+	return &home{Host: host, Server: harness.NewMachine(t, host, filepath.Join(t.TempDir(), name)), t: t}
 }
 
 // start runs a long-running hangar command, and waits until the server is ready.
 func (h *home) start(env []string, args ...string) {
 	h.t.Helper()
-	h.begin(env, args...)
-	h.await("Ctrl-C stops it.")
-}
-
-// launch starts a process, which is killed when the test ends.
-func (h *home) launch(cmd *exec.Cmd) {
-	h.t.Helper()
-	h.run = harness.RunWith(h.t, h.Name(), cmd, h.Start)
-}
-
-// await waits until the server has printed the given text.
-func (h *home) await(what string) {
-	h.t.Helper()
-	h.run.AwaitOutput(what)
-}
-
-// command runs a hangar command to completion, and returns its output.
-func (h *home) command(args ...string) (string, error) {
-	h.t.Helper()
-	ctx, cancel := context.WithTimeout(h.t.Context(), 3*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
-	var out bytes.Buffer
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{}, &out, &out
-	err := h.Run(cmd)
-	return out.String(), err
-}
-
-func (h *home) must(args ...string) string {
-	h.t.Helper()
-	out, err := h.command(args...)
-	if err != nil {
-		h.t.Fatalf("hangar %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return out
+	h.Launch(env, args...).AwaitReady()
 }
 
 // awaitControlHosts waits until n machines host the control state, and the control state has been
@@ -81,7 +46,7 @@ func (h *home) awaitControlHosts(ctx context.Context, n int) {
 	h.t.Helper()
 	h.says(ctx, "buckets, keys and layout", n, "machine", "list")
 	require.Eventually(h.t, "the control state is copied", func() error {
-		if out, _ := h.command("status"); !strings.Contains(out, "STORES") && n > 1 || strings.Contains(out, "still being copied") {
+		if out, _ := h.TryHangar("status"); !strings.Contains(out, "STORES") && n > 1 || strings.Contains(out, "still being copied") {
 			return errors.New(out)
 		}
 		return nil
@@ -89,7 +54,7 @@ func (h *home) awaitControlHosts(ctx context.Context, n int) {
 }
 
 // invite runs hangar invite, and returns the arguments of the join command that it prints.
-func (h *home) invite() []string { return strings.Fields(h.must("invite"))[1:] }
+func (h *home) invite() []string { return strings.Fields(h.Hangar("invite"))[1:] }
 
 func (h *home) s3() *s3.Client {
 	return harness.SDK("http://127.0.0.1:3900", func(o *s3.Options) { o.HTTPClient = &http.Client{Transport: h.Transport()} })
@@ -102,9 +67,7 @@ func TestMachinesJoinByInvitation(t *testing.T) {
 	net := netns.New(t)
 	a, b, c := newHome(t, net, "a"), newHome(t, net, "b"), newHome(t, net, "c")
 	ctx := harness.Context(t)
-	a.start([]string{
-		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket,
-	}, "server")
+	a.start(harness.DefaultKeyEnv(), "server")
 	small, large := content(1, 500), content(2, 3<<20)
 	for key, body := range map[string][]byte{"small": small, "large": large} {
 		if err := put(ctx, a.s3(), key, body); err != nil {
@@ -135,43 +98,41 @@ func TestMachinesJoinByInvitation(t *testing.T) {
 		t.Fatal(err)
 	}
 	for what, wrong := range map[string]struct{ line, dir, want string }{
-		"a used invitation":     {line[1], c.dir, "was already used by another machine"},
-		"a mistyped one":        {line[1][:len(line[1])-3], c.dir, "mistyped"},
+		"a used invitation":     {line[1], c.Dir, "was already used by another machine"},
+		"a mistyped one":        {line[1][:len(line[1])-3], c.Dir, "mistyped"},
 		"a folder with a store": {line[1], full, "already contains a store"},
 	} {
 		t.Log(what)
-		(&home{Host: c.Host, t: t, dir: wrong.dir}).refused(wrong.want, "join", wrong.line)
+		(&home{Host: c.Host, Server: harness.NewMachine(t, c.Host, wrong.dir), t: t}).refused(wrong.want, "join", wrong.line)
 	}
 
-	b.must("layout", "apply", "--version", "2", "--wait")
+	b.Hangar("layout", "apply", "--version", "2", "--wait")
 	if err := put(ctx, b.s3(), "small", large); err != nil {
 		t.Fatal(err)
 	}
 	small = large
 	same("spread over both", a, b)
-	b.run.Stop()
+	b.Stop()
 	b.start(nil, "server")
 	same("b was started again", a, b)
 
 	// A machine that joins while the first machine is down waits for the first machine to return.
 	line = a.invite()
-	a.run.Stop()
-	cmd := exec.Command(harness.Bin(t, "hangar"), append(line, "--data", c.dir)...)
-	cmd.Env = []string{}
-	c.launch(cmd)
-	c.await("Cannot reach the inviting machine yet")
+	a.Stop()
+	c.Launch(nil, line...)
+	c.Process.AwaitOutput("Cannot reach the inviting machine yet")
 	a.start(nil, "server")
-	c.await("Ctrl-C stops it.")
+	c.Process.AwaitReady()
 	same("there are three", a, b, c)
 
 	// With three machines, the first machine can be removed once its data has moved to the other two.
 	b.awaitControlHosts(ctx, 3)
 	for _, node := range a.nodes() {
-		b.must("layout", "remove", node)
+		b.Hangar("layout", "remove", node)
 	}
-	b.must("layout", "apply", "--version", "3", "--wait")
-	a.run.Kill()
-	if err := os.RemoveAll(a.dir); err != nil {
+	b.Hangar("layout", "apply", "--version", "3", "--wait")
+	a.Kill()
+	if err := os.RemoveAll(a.Dir); err != nil {
 		t.Fatal(err)
 	}
 	same("the first is gone", b, c)
@@ -184,7 +145,7 @@ func TestMachinesJoinByInvitation(t *testing.T) {
 func (h *home) nodes() (ids []string) {
 	h.t.Helper()
 	for _, service := range []string{"meta", "blocks"} {
-		b, err := os.ReadFile(filepath.Join(h.dir, service, "node-id"))
+		b, err := os.ReadFile(filepath.Join(h.Dir, service, "node-id"))
 		if err != nil {
 			h.t.Fatal(err)
 		}
@@ -207,8 +168,8 @@ func TestMachinesLeave(t *testing.T) {
 	}, "server")
 	b.start(nil, b.join(a)...)
 	c.start([]string{"HANGAR_TEST_CLOCK_OFFSET=1h"}, c.join(a)...)
-	b.must("layout", "config", "--copies", "3")
-	b.must("layout", "apply", "--yes", "--wait")
+	b.Hangar("layout", "config", "--copies", "3")
+	b.Hangar("layout", "apply", "--yes", "--wait")
 	large := content(2, 3<<20)
 	if err := put(ctx, b.s3(), "large", large); err != nil {
 		t.Fatal(err)
@@ -225,39 +186,35 @@ func TestMachinesLeave(t *testing.T) {
 	}
 	a.awaitControlHosts(ctx, 3)
 
-	c.run.Kill()
+	c.Kill()
 	require.Eventually(t, "c is locked out", func() error {
-		out, err := a.command("machine", "remove", c.Name(), "--lost", "--yes")
+		out, err := a.TryHangar("machine", "remove", c.Name(), "--lost", "--yes")
 		if err != nil || !strings.Contains(out, "locked out") {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
 		return nil
 	})
-	cmd := exec.Command(harness.Bin(t, "hangar"), "server", "--data", c.dir)
-	cmd.Env = []string{}
-	c.launch(cmd)
-	<-c.run.Done()
-	if out := c.run.Output(); !strings.Contains(out, "was removed from its cluster") {
+	c.Launch(nil, "server")
+	<-c.Process.Done()
+	if out := c.Output(); !strings.Contains(out, "was removed from its cluster") {
 		t.Errorf("who comes back is told:\n%s", out)
 	}
 	line := d.join(b)
-	cmd = exec.Command(harness.Bin(t, "hangar"), append(line, "--data", d.dir)...)
-	cmd.Env = []string{}
-	d.launch(cmd)
+	d.Launch(nil, line...)
 	require.Eventually(t, "d begins to join", func() error {
-		_, err := os.Stat(filepath.Join(d.dir, "machine.json"))
+		_, err := os.Stat(filepath.Join(d.Dir, "machine.json"))
 		return err
 	})
-	d.run.Kill()
+	d.Kill()
 	d.start(nil, line...) // repeats the interrupted join command
-	b.must("layout", "apply", "--yes", "--wait")
+	b.Hangar("layout", "apply", "--yes", "--wait")
 	d.awaitControlHosts(ctx, 3)
 	there(d)
 
-	a.must("layout", "config", "--copies", "2")
+	a.Hangar("layout", "config", "--copies", "2")
 	a.leaves(b)
 	there(d)
-	d.must("layout", "config", "--copies", "1")
+	d.Hangar("layout", "config", "--copies", "1")
 	d.leaves(a)
 	there(d)
 	d.awaitControlHosts(ctx, 1)
@@ -280,7 +237,7 @@ func TestTheFirstOfTwoLeaves(t *testing.T) {
 	b.start(nil, b.join(a)...)
 	b.leaves(a)
 	b.makesBucket(ctx)
-	b.run.Stop()
+	b.Stop()
 	b.start(nil, "server")
 	require.Eventually(t, "the object at b", func() error {
 		got, err := get(ctx, b.s3(), "kept")
@@ -312,15 +269,15 @@ func (h *home) join(by *home) []string {
 // deletes its data.
 func (h *home) leaves(other *home) {
 	h.t.Helper()
-	if out := h.must("machine", "remove", other.Name(), "--yes"); !strings.Contains(out, "may be switched off") {
+	if out := h.Hangar("machine", "remove", other.Name(), "--yes"); !strings.Contains(out, "may be switched off") {
 		h.t.Errorf("%s says nothing of %s:\n%s", h.Name(), other.Name(), out)
 	}
 	select {
-	case <-other.run.Done():
+	case <-other.Process.Done():
 	case <-time.After(time.Minute):
-		h.t.Fatalf("%s goes on:\n%s", other.Name(), other.run.Output())
+		h.t.Fatalf("%s goes on:\n%s", other.Name(), other.Output())
 	}
-	if err := os.RemoveAll(other.dir); err != nil && !errors.Is(err, syscall.EBUSY) { // a mount point stays, empty
+	if err := os.RemoveAll(other.Dir); err != nil && !errors.Is(err, syscall.EBUSY) { // a mount point stays, empty
 		h.t.Fatal(err)
 	}
 }
@@ -337,20 +294,20 @@ func TestSurvivorOfTwoMachinesContinues(t *testing.T) {
 		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket, "HANGAR_ZONE=a",
 	}, "server")
 	b.start(nil, b.join(a)...)
-	a.must("layout", "config", "--copies", "2")
-	a.must("layout", "apply", "--yes", "--wait")
+	a.Hangar("layout", "config", "--copies", "2")
+	a.Hangar("layout", "apply", "--yes", "--wait")
 	if err := put(ctx, a.s3(), "kept", content(2, 100_000)); err != nil {
 		t.Fatal(err)
 	}
-	b.run.Stop()
-	a.run.Kill()
-	if out, err := b.command("control", "restore"); err == nil || !strings.Contains(out, "--force --yes") {
+	b.Stop()
+	a.Kill()
+	if out, err := b.TryHangar("control", "restore"); err == nil || !strings.Contains(out, "--force --yes") {
 		t.Errorf("without a word that the other one is lost: %v\n%s", err, out)
 	}
-	b.must("control", "restore", "--force", "--yes")
+	b.Hangar("control", "restore", "--force", "--yes")
 	b.start(nil, "server")
-	b.must("layout", "config", "--copies", "1")
-	b.must("machine", "remove", "a", "--lost", "--yes")
+	b.Hangar("layout", "config", "--copies", "1")
+	b.Hangar("machine", "remove", "a", "--lost", "--yes")
 	require.Eventually(t, "the object at b", func() error {
 		got, err := get(ctx, b.s3(), "kept")
 		if err == nil && !bytes.Equal(got, content(2, 100_000)) {

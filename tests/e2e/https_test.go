@@ -26,33 +26,19 @@ import (
 
 // httpsServer is a hangar server that has HTTPS on all ports.
 type httpsServer struct {
-	*harness.Process
-	t                   *testing.T
-	ctx                 context.Context
-	dir                 string
-	s3, k2v, web, admin string
+	*harness.Server
+	t   *testing.T
+	ctx context.Context
 }
 
 func newHTTPSServer(t *testing.T) *httpsServer {
-	return &httpsServer{
-		t: t, ctx: harness.Context(t), dir: t.TempDir(),
-		s3: harness.FreeAddr(t), k2v: harness.FreeAddr(t), web: harness.FreeAddr(t), admin: harness.FreeAddr(t),
-	}
+	return &httpsServer{harness.NewServer(t, t.TempDir(), harness.DefaultKeyEnv()...), t, harness.Context(t)}
 }
 
 func (s *httpsServer) start(env ...string) {
 	s.t.Helper()
-	s.Process = harness.Run(s.t, append([]string{
-		"HANGAR_S3_ADDR=" + s.s3, "HANGAR_K2V_ADDR=" + s.k2v, "HANGAR_WEB_ADDR=" + s.web, "HANGAR_ADMIN_ADDR=" + s.admin,
-		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket,
-	}, env...), harness.Bin(s.t, "hangar"), "server", "--data", s.dir)
-	s.t.Cleanup(s.Stop)
-	require.Eventually(s.t, "start", func() error { return containsText(s.Output(), "Ctrl-C stops it") })
-}
-
-func (s *httpsServer) hangar(args ...string) string {
-	s.t.Helper()
-	return harness.Command(s.t, nil, harness.Bin(s.t, "hangar"), append(args, "--data", s.dir)...)
+	s.Launch(env, "server").AwaitReady()
+	s.t.Cleanup(s.Process.Stop)
 }
 
 func containsText(text, want string) error {
@@ -98,35 +84,35 @@ func TestHTTPSWithALocalCA(t *testing.T) {
 	t.Parallel()
 	s := newHTTPSServer(t)
 	s.start("HANGAR_TLS_LOCAL=true")
-	caFile := filepath.Join(s.dir, "tls", "ca.crt")
+	caFile := filepath.Join(s.Dir, "tls", "ca.crt")
 	ca, err := os.ReadFile(caFile)
 	require.NoError(t, err)
 	conf := &tls.Config{RootCAs: x509.NewCertPool()}
 	conf.RootCAs.AppendCertsFromPEM(ca)
-	require.NoError(t, put(s.ctx, sdkOf(clientOf(s.s3, conf), "https://localhost"), "a", []byte("over HTTPS")))
-	page, leaf, err := fetchPage(s.ctx, clientOf(s.admin, conf), "https://127.0.0.1/console/")
+	require.NoError(t, put(s.ctx, sdkOf(clientOf(harness.Addr(s.S3), conf), "https://localhost"), "a", []byte("over HTTPS")))
+	page, leaf, err := fetchPage(s.ctx, clientOf(harness.Addr(s.Admin), conf), "https://127.0.0.1/console/")
 	require.NoError(t, errors.Join(err, containsText(page, "200 OK")))
 	block, _ := pem.Decode(ca)
 	for _, der := range [][]byte{block.Bytes, leaf.Raw} {
 		require.NoError(t, containsText(strings.ReplaceAll(s.Output(), ":", ""), fmt.Sprintf("%X", sha256.Sum256(der))))
 	}
 	require.NoError(t, containsText(s.Output(), "export AWS_CA_BUNDLE="+shell.Path(caFile)))
-	require.NoError(t, containsText(s.hangar("key", "env", harness.AccessKey), "export AWS_CA_BUNDLE='"+caFile))
+	require.NoError(t, containsText(s.Hangar("key", "env", harness.AccessKey), "export AWS_CA_BUNDLE='"+caFile))
 
-	require.NoError(t, containsText(s.hangar("bucket", "list"), harness.Bucket))
-	s.hangar("k2v", "insert", harness.Bucket, "partition", "sort", "value")
-	s.hangar("health", "http://"+s.admin+"/health") // the health check of the image
+	require.NoError(t, containsText(s.Hangar("bucket", "list"), harness.Bucket))
+	s.Hangar("k2v", "insert", harness.Bucket, "partition", "sort", "value")
+	s.Hangar("health", s.Admin+"/health") // the health check of the image
 
-	for _, addr := range []string{s.s3, s.k2v, s.web, s.admin} {
+	for _, addr := range []string{harness.Addr(s.S3), harness.Addr(s.K2V), harness.Addr(s.Web), harness.Addr(s.Admin)} {
 		page, _, err := fetchPage(s.ctx, http.DefaultClient, "http://"+addr)
 		require.NoError(t, errors.Join(err, containsText(page, "400 Bad Request\nThis port serves HTTPS, but the request was plain HTTP. Use https://"+addr)))
 	}
-	_, err = get(s.ctx, harness.SDK("http://"+s.s3), "a")
+	_, err = get(s.ctx, harness.SDK(s.S3), "a")
 	require.NoError(t, containsText(fmt.Sprint(err), "InvalidRequest: This port serves HTTPS"))
 
 	s.Kill()
 	s.start("HANGAR_TLS_LOCAL=true")
-	if _, again, err := fetchPage(s.ctx, clientOf(s.s3, conf), "https://localhost/"); err != nil || !again.Equal(leaf) {
+	if _, again, err := fetchPage(s.ctx, clientOf(harness.Addr(s.S3), conf), "https://localhost/"); err != nil || !again.Equal(leaf) {
 		t.Errorf("the certificate did not survive a restart: %v", err)
 	}
 }
@@ -137,22 +123,22 @@ func TestHTTPSWithADomain(t *testing.T) {
 	t.Parallel()
 	const domain, site = "s3.hangar.test", "blog.hangar.test"
 	s, online := newHTTPSServer(t), make(chan struct{})
-	pebble := acmetest.Start(t, acmetest.Options{HTTPAddr: harness.FreeAddr(t), TLSAddr: s.s3, Lifetime: 90 * 24 * time.Hour, Online: online})
+	pebble := acmetest.Start(t, acmetest.Options{HTTPAddr: harness.FreeAddr(t), TLSAddr: harness.Addr(s.S3), Lifetime: 90 * 24 * time.Hour, Online: online})
 	env := append(pebbleEnv(pebble, domain+","+site, ""), "HANGAR_SEAL_KEY="+strings.Repeat("5a", 32))
 	s.start(env...)
 	// The command line works while there is no certificate.
-	require.Eventually(t, "warning", func() error { return containsText(s.hangar("status"), "no certificate for "+domain) })
-	s.hangar("bucket", "alias", harness.Bucket, site)
-	s.hangar("bucket", "website", harness.Bucket, "--allow")
+	require.Eventually(t, "warning", func() error { return containsText(s.Hangar("status"), "no certificate for "+domain) })
+	s.Hangar("bucket", "alias", harness.Bucket, site)
+	s.Hangar("bucket", "website", harness.Bucket, "--allow")
 	close(online)
 
 	conf := &tls.Config{RootCAs: pebble.Roots}
 	require.Eventually(t, "upload", func() error {
-		return put(s.ctx, sdkOf(clientOf(s.s3, conf), "https://"+domain), "index.html", []byte("my blog"))
+		return put(s.ctx, sdkOf(clientOf(harness.Addr(s.S3), conf), "https://"+domain), "index.html", []byte("my blog"))
 	})
 	pages := func() error {
-		blog, _, blogErr := fetchPage(s.ctx, clientOf(s.web, conf), "https://"+site+"/")
-		console, _, consoleErr := fetchPage(s.ctx, clientOf(s.admin, conf), "https://"+domain+"/console/")
+		blog, _, blogErr := fetchPage(s.ctx, clientOf(harness.Addr(s.Web), conf), "https://"+site+"/")
+		console, _, consoleErr := fetchPage(s.ctx, clientOf(harness.Addr(s.Admin), conf), "https://"+domain+"/console/")
 		return errors.Join(blogErr, consoleErr, containsText(blog, "200 OK\nmy blog"), containsText(console, "200 OK"))
 	}
 	require.Eventually(t, "website and console", pages)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,18 +13,10 @@ import (
 	"hangar.example/hangar.git/tests/harness/netns"
 )
 
-// begin starts a long-running hangar command without waiting until it is ready.
-func (h *home) begin(env []string, args ...string) {
-	h.t.Helper()
-	cmd := exec.Command(harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
-	cmd.Env = append([]string{}, env...)
-	h.launch(cmd)
-}
-
 // refused runs a hangar command that must fail with a one-line error containing the given text.
 func (h *home) refused(want string, args ...string) {
 	h.t.Helper()
-	out, err := h.command(args...)
+	out, err := h.TryHangar(args...)
 	notices := strings.Count(out, "Trying again.\n") // printed if a dial times out
 	if err == nil || !strings.Contains(out, want) || strings.Count(out, "\n")-notices != 1 {
 		h.t.Errorf("want %q: %v\n%s", want, err, out)
@@ -59,12 +50,12 @@ func TestWrongInvitations(t *testing.T) {
 	line := b.join(a)
 	b.start([]string{"HANGAR_TEST_CLOCK_OFFSET=-87600h"}, append(line, "--services", "gateway")...) // a machine without a real-time clock
 	other.refused("already used by another machine", line...)
-	if out := a.must("layout", "show"); strings.Contains(out, "Staged") {
+	if out := a.Hangar("layout", "show"); strings.Contains(out, "Staged") {
 		t.Errorf("a gateway is given a role:\n%s", out)
 	}
-	b.run.Stop()
+	b.Stop()
 	b.refused("different --services or --witness", append(line, "--witness")...)
-	if err := os.RemoveAll(other.dir); err != nil {
+	if err := os.RemoveAll(other.Dir); err != nil {
 		t.Fatal(err)
 	}
 	other.found()
@@ -75,7 +66,7 @@ func TestWrongInvitations(t *testing.T) {
 	all := stored{}
 	all.add(ctx, b, "through the gateway", 2<<20)
 	all.check(ctx, a)
-	if out := b.must("status", "--verbose"); strings.Count(out, " blocks ") != 1 || strings.Count(out, " gateway ") < 2 {
+	if out := b.Hangar("status", "--verbose"); strings.Count(out, " blocks ") != 1 || strings.Count(out, " gateway ") < 2 {
 		t.Errorf("b is to run a gateway and no storage:\n%s", out)
 	}
 }
@@ -96,21 +87,21 @@ func TestSixMachines(t *testing.T) {
 	all.add(ctx, a, "first", 2<<20)
 
 	for i, h := range homes[1:4] {
-		h.begin([]string{fmt.Sprintf("HANGAR_TEST_CLOCK_OFFSET=%dm", 5*(i-1))}, h.join(a)...)
+		h.Launch([]string{fmt.Sprintf("HANGAR_TEST_CLOCK_OFFSET=%dm", 5*(i-1))}, h.join(a)...)
 	}
 	for _, h := range homes[1:4] {
-		h.await("Ctrl-C stops it.")
+		h.Process.AwaitReady()
 	}
 
 	line := killed.join(homes[rand.N(4)])
 	for range 5 {
-		killed.begin(nil, line...)
+		killed.Launch(nil, line...)
 		after := rand.N(300 * time.Millisecond)
 		t.Logf("killed after %v", after)
 		time.Sleep(after) // kills at a random moment
-		killed.run.Kill()
+		killed.Kill()
 	}
-	if state, _ := os.ReadFile(filepath.Join(killed.dir, "machine.json")); strings.Contains(string(state), `"cluster"`) {
+	if state, _ := os.ReadFile(filepath.Join(killed.Dir, "machine.json")); strings.Contains(string(state), `"cluster"`) {
 		line = []string{"server"} // the machine has joined already
 	}
 	killed.start(nil, line...)
@@ -126,9 +117,9 @@ func TestSixMachines(t *testing.T) {
 		h.says(ctx, " up ", 5, "machine", "list")
 	}
 	named.says(ctx, " in zone ", 10, "layout", "show")
-	named.must("layout", "config", "--copies", "3")
-	named.must("layout", "apply", "--yes", "--wait")
-	a.run.Kill()
+	named.Hangar("layout", "config", "--copies", "3")
+	named.Hangar("layout", "apply", "--yes", "--wait")
+	a.Kill()
 	all.add(ctx, killed, "second", 2<<20)
 	all.check(ctx, named)
 }
@@ -138,19 +129,18 @@ func TestSixMachines(t *testing.T) {
 func (h *home) joinByName(by *home) {
 	h.t.Helper()
 	const name = "home.hangar.test"
-	by.run.Stop()
+	by.Stop()
 	by.start([]string{"HANGAR_CLUSTER_ANNOUNCE=" + name + ":3901"}, "server")
 	hosts, resolver := filepath.Join(h.t.TempDir(), "hosts"), filepath.Join(h.t.TempDir(), "resolv.conf")
 	rewrite(h.t, hosts, "127.0.0.1 localhost\n")
 	rewrite(h.t, resolver, "nameserver 127.0.0.1\n")
 	script := `mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/resolv.conf && shift && exec "$@"`
-	args := append([]string{"--mount", "sh", "-c", script, hosts, resolver, harness.Bin(h.t, "hangar")}, h.join(by)...)
-	cmd := exec.Command("unshare", append(args, "--data", h.dir)...)
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
-	h.launch(cmd)
-	h.await("lookup " + name)
+	h.Wrapper = []string{"unshare", "--mount", "sh", "-c", script, hosts, resolver}
+	h.Launch(nil, h.join(by)...)
+	h.Wrapper = nil
+	h.Process.AwaitOutput("lookup " + name)
 	rewrite(h.t, hosts, fmt.Sprintf("127.0.0.1 localhost\n%s %s\n", by.Addr(), name))
-	h.await("Ctrl-C stops it.")
+	h.Process.AwaitReady()
 }
 
 // TestMachineIsRelocated copies the data to a second machine on the local network, and then restarts
@@ -163,10 +153,10 @@ func TestMachineIsRelocated(t *testing.T) {
 	a.found()
 	all.add(ctx, a, "photo", 8<<20)
 	b.start(nil, b.join(a)...)
-	a.must("layout", "config", "--copies", "2")
-	a.must("layout", "apply", "--yes", "--wait")
+	a.Hangar("layout", "config", "--copies", "2")
+	a.Hangar("layout", "apply", "--yes", "--wait")
 
-	b.run.Stop()
+	b.Stop()
 	b.Host = net.Host(t, "b carried", "at the parents")
 	behindNAT := "HANGAR_CLUSTER_ADDR=127.0.0.1:3901"
 	before := net.Carried(a.Zone())
@@ -178,8 +168,8 @@ func TestMachineIsRelocated(t *testing.T) {
 	}
 	all.check(ctx, b)
 
-	a.run.Stop()
-	b.run.Stop()
+	a.Stop()
+	b.Stop()
 	a.Host = net.Host(t, "a carried", "at the new flat")
 	a.start(nil, "server")
 	b.start([]string{behindNAT, "HANGAR_CLUSTER_PEERS=" + a.AddrPort(3901)}, "server")

@@ -94,7 +94,7 @@ func (d *keylessDrill) triesCommands(line string) {
 	}
 	witness := harness.Run(t, env, harness.Bin(t, "hangar"), "join", line, "--witness", "--data", dir)
 	defer witness.Stop()
-	require.Until(t, "the witness has joined", func() bool { return strings.Contains(witness.Output(), "Ctrl-C") }, require.During(d.ctx))
+	witness.AwaitReady(require.During(d.ctx))
 	if !regexp.MustCompile(`S3 endpoint +none`).MatchString(witness.Output()) {
 		t.Errorf("a machine for storage only serves S3:\n%s", witness.Output())
 	}

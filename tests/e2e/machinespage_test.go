@@ -71,7 +71,7 @@ func (p machinesPage) join(zone string) *harness.Process {
 	}
 	args := append(strings.Fields(command)[1:], "--zone", zone, "--data", p.t.TempDir())
 	machine := harness.Run(p.t, env, harness.Bin(p.t, "hangar"), args...)
-	require.Until(p.t, zone+" has joined", func() bool { return strings.Contains(machine.Output(), "Ctrl-C") }, require.During(p.ctx))
+	machine.AwaitReady(require.During(p.ctx))
 	return machine
 }
 

@@ -101,8 +101,6 @@ func (m *moving) ids(c *s3.Client) string {
 // replication has finished.
 func (m *moving) agree(after string) {
 	m.t.Helper()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	require.Eventually(m.t, "both stores agree after "+after, func() error {
 		want, got := m.ids(m.from), m.ids(m.to)
 		if want == got {

@@ -31,7 +31,7 @@ func (h *home) found(env ...string) {
 func (h *home) says(ctx context.Context, text string, times int, args ...string) {
 	h.t.Helper()
 	require.Eventually(h.t, fmt.Sprintf("hangar %s says %q %d times", strings.Join(args, " "), text, times), func() error {
-		if out, _ := h.command(args...); strings.Count(out, text) != times {
+		if out, _ := h.TryHangar(args...); strings.Count(out, text) != times {
 			return errors.New(out)
 		}
 		return nil
@@ -66,7 +66,7 @@ func (s stored) check(ctx context.Context, at *home) {
 
 // blockBytes returns the live bytes on the machine's block node.
 func (h *home) blockBytes() (int64, error) {
-	out, err := h.command("node", "statistics", "--node", h.nodes()[1], "--json")
+	out, err := h.TryHangar("node", "statistics", "--node", h.nodes()[1], "--json")
 	live := regexp.MustCompile(`"liveBytes": *(\d+)`).FindStringSubmatch(out)
 	if err != nil || live == nil {
 		return 0, errors.Join(err, errors.New(out))
@@ -98,7 +98,7 @@ func twoHomes(ctx context.Context, t *testing.T, net *netns.Network) (a, b, w *h
 	w.start(eager, append(w.join(a), "--witness")...)
 	a.awaitControlHosts(ctx, 3)
 	a.says(ctx, "2 and a witness (3 for metadata) instead of 1", 1, "layout", "preview")
-	a.must("layout", "apply", "--yes", "--wait")
+	a.Hangar("layout", "apply", "--yes", "--wait")
 	return a, b, w, all
 }
 
@@ -106,11 +106,11 @@ func twoHomes(ctx context.Context, t *testing.T, net *netns.Network) (a, b, w *h
 func (h *home) disk(size string) {
 	h.t.Helper()
 	mount := tmpfs.Resize
-	if os.Mkdir(h.dir, 0o700) == nil {
+	if os.Mkdir(h.Dir, 0o700) == nil {
 		mount = tmpfs.Mount
-		h.t.Cleanup(func() { _ = tmpfs.Unmount(h.dir) })
+		h.t.Cleanup(func() { _ = tmpfs.Unmount(h.Dir) })
 	}
-	if err := mount(h.dir, size); err != nil {
+	if err := mount(h.Dir, size); err != nil {
 		h.t.Fatal(err)
 	}
 }
@@ -147,8 +147,8 @@ func TestTwoSitesAndAWitness(t *testing.T) {
 	all.check(ctx, a)
 	w.holds(ctx, 2<<20, 6<<20)
 
-	a.run.Kill()
-	if err := os.RemoveAll(a.dir); err != nil {
+	a.Kill()
+	if err := os.RemoveAll(a.Dir); err != nil {
 		t.Fatal(err)
 	}
 	net.Heal()
@@ -159,7 +159,7 @@ func TestTwoSitesAndAWitness(t *testing.T) {
 	}
 
 	require.Eventually(t, "a is locked out", func() error {
-		out, err := b.command("machine", "remove", "a", "--lost", "--yes")
+		out, err := b.TryHangar("machine", "remove", "a", "--lost", "--yes")
 		if err != nil {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
@@ -167,10 +167,10 @@ func TestTwoSitesAndAWitness(t *testing.T) {
 	})
 	c := newHome(t, net, "c")
 	c.start(nil, c.join(b)...)
-	b.must("layout", "apply", "--yes", "--wait")
+	b.Hangar("layout", "apply", "--yes", "--wait")
 	w.holds(ctx, 0, 0)
 	b.awaitControlHosts(ctx, 3)
-	b.run.Kill()
+	b.Kill()
 	all.check(ctx, c)
 }
 
@@ -182,12 +182,12 @@ func TestAFullWitness(t *testing.T) {
 	harness.Long(t)
 	net, ctx := netns.New(t), harness.Context(t)
 	a, b, w, all := twoHomes(ctx, t, net)
-	w.run.Stop()
+	w.Stop()
 	w.start([]string{"HANGAR_BLOCKS_RESERVE_MIB=1000000000"}, "server") // a reserve larger than any disk
 	all.add(ctx, a, "both homes are there", 2<<20)
 	a.says(ctx, "refuses writes", 1, "health")
 
-	b.run.Kill()
+	b.Kill()
 	all.add(ctx, a, "tiny", 500)
 	all.check(ctx, a)
 	err := put(ctx, a.s3(), "refused", content(99, 2<<20))

@@ -28,7 +28,7 @@ const settle = 15 * time.Minute
 func BenchmarkIdleHome(b *testing.B) {
 	window := harness.Length(b, 10*time.Minute)
 	h := joinHomes(b)
-	h.all[0].must("worker", "set", "maintenance-window", time.Now().Add(-time.Hour).Format("15:04")) // keeps maintenance out of the measurement
+	h.all[0].retry("worker", "set", "maintenance-window", time.Now().Add(-time.Hour).Format("15:04")) // keeps maintenance out of the measurement
 	for i := range 500 {
 		if err := put(b.Context(), h.all[0].s3, fmt.Sprint(i), noise(i, 40_000)); err != nil {
 			b.Fatal(err)
@@ -58,7 +58,7 @@ func BenchmarkIdleProcesses(b *testing.B) {
 // unchangedSince fails the test if any file in the data directory was modified after the given
 // time.
 func (h *home) unchangedSince(began time.Time) {
-	err := filepath.Walk(h.dir, func(path string, info fs.FileInfo, err error) error {
+	err := filepath.Walk(h.Dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && info.ModTime().After(began) {
 			h.t.Errorf("%s was written after %v of idleness", path, info.ModTime().Sub(began))
 		}
@@ -78,13 +78,13 @@ func BenchmarkLimitedRepair(b *testing.B) {
 	photos := int(window.Seconds())*limit/photoBytes + 10
 	h := joinHomes(b)
 	at, away := h.all[0], h.all[2]
-	at.must("zone", "limit", away.Zone(), fmt.Sprintf("%.3fMbit", limit*8/1e6))
-	away.run.Kill()
+	at.retry("zone", "limit", away.Zone(), fmt.Sprintf("%.3fMbit", limit*8/1e6))
+	away.Kill()
 	for i := range photos {
 		eventually(b, "storing a photo", func(ctx context.Context) error { return put(ctx, at.s3, fmt.Sprint(i), noise(i, photoBytes)) })
 	}
 	h.lines(50)
-	away.start(nil, "server")
+	away.Launch(nil, "server")
 	eventually(b, "the repair begins", func(context.Context) error {
 		if bytes := h.traffic(time.Second); bytes < limit/2 {
 			return fmt.Errorf("%d bytes a second", bytes)

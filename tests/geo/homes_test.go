@@ -1,13 +1,11 @@
 package geo
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -25,9 +23,8 @@ import (
 // home is a machine with one `hangar server`, in a zone of its own.
 type home struct {
 	*netns.Host
+	*harness.Server
 	t     testing.TB
-	dir   string
-	run   *harness.Process
 	s3    *s3.Client // does not retry
 	items *items
 }
@@ -50,29 +47,29 @@ func joinHomes(t testing.TB) *homes {
 		host := h.net.Host(t, fmt.Sprint("machine", i+1), fmt.Sprint("home", i+1))
 		client := &http.Client{Transport: host.Transport()}
 		at := &home{
-			Host: host, t: t, dir: filepath.Join(t.TempDir(), "data"), items: &items{client, "http://127.0.0.1:3904"},
+			Host: host, t: t, Server: harness.NewMachine(t, host, filepath.Join(t.TempDir(), "data")), items: &items{client, "http://127.0.0.1:3904"},
 			s3: harness.SDK("http://127.0.0.1:3900", impatient, func(o *s3.Options) { o.HTTPClient = client }),
 		}
 		if h.all[i] = at; i == 0 {
-			at.start([]string{
+			at.Launch([]string{
 				"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey,
 				"HANGAR_DEFAULT_BUCKET=" + harness.Bucket, "HANGAR_ZONE=" + at.Zone(),
 			}, "server")
 		} else {
-			at.start(nil, append(strings.Fields(h.all[0].must("invite"))[1:], "--zone", at.Zone())...)
+			at.Launch(nil, append(strings.Fields(h.all[0].retry("invite"))[1:], "--zone", at.Zone())...)
 		}
-		at.await("Ctrl-C stops it.")
+		at.Process.AwaitReady()
 	}
 	h.elsewhere = h.net.Host(t, "elsewhere", "internet")
 	first := h.all[0]
 	eventually(t, "three machines keep the control state", func(context.Context) error {
-		if out, err := first.command("machine", "list"); err != nil || strings.Count(out, "buckets, keys and layout") != 3 {
+		if out, err := first.TryHangar("machine", "list"); err != nil || strings.Count(out, "buckets, keys and layout") != 3 {
 			return errors.New(out)
 		}
 		return nil
 	})
-	first.must("layout", "config", "--copies", "3")
-	first.must("layout", "apply", "--yes", "--wait")
+	first.retry("layout", "config", "--copies", "3")
+	first.retry("layout", "apply", "--yes", "--wait")
 	h.lines(0)
 	return h
 }
@@ -102,37 +99,12 @@ func traffic(n *netns.Network, during time.Duration, zones ...string) (most int6
 	return most
 }
 
-func (h *home) start(env []string, args ...string) {
-	cmd := exec.Command(harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
-	cmd.Env = append([]string{}, env...)
-	h.run = harness.RunWith(h.t, h.Name(), cmd, h.Start)
-}
-
-// await waits until the server's output contains the given text.
-func (h *home) await(what string) {
-	h.t.Helper()
-	eventually(h.t, h.Name()+" says "+what, func(context.Context) error {
-		if out := h.run.Output(); !strings.Contains(out, what) {
-			return errors.New(out)
-		}
-		return nil
-	})
-}
-
-func (h *home) command(args ...string) (string, error) {
-	cmd := exec.CommandContext(h.t.Context(), harness.Bin(h.t, "hangar"), append(args, "--data", h.dir)...)
-	var out bytes.Buffer
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{}, &out, &out
-	err := h.Run(cmd)
-	return out.String(), err
-}
-
-// must retries a command until it succeeds, because the control state may still be moving to three
+// retry repeats a command until it succeeds, because the control state may still be moving to three
 // machines.
-func (h *home) must(args ...string) (out string) {
+func (h *home) retry(args ...string) (out string) {
 	h.t.Helper()
 	eventually(h.t, "hangar "+strings.Join(args, " "), func(context.Context) (err error) {
-		if out, err = h.command(args...); err != nil {
+		if out, err = h.TryHangar(args...); err != nil {
 			return fmt.Errorf("%w\n%s", err, out)
 		}
 		return nil
@@ -161,8 +133,8 @@ func TestJoinedSites(t *testing.T) {
 	t.Run("idle", func(t *testing.T) { joinedIdle(t, h) })
 	t.Run("the others hang", func(t *testing.T) {
 		for _, other := range h.all[1:] {
-			other.run.Signal(child.Pause)
-			defer other.run.Signal(child.Resume)
+			other.Process.Signal(child.Pause)
+			defer other.Process.Signal(child.Resume)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
@@ -218,7 +190,7 @@ func itemsCrossOnce(t *testing.T, h *homes) {
 // stale reads, even after a restart. The other sites can still change the control state.
 func joinedCutOff(t *testing.T, h *homes) {
 	ctx, away, photo := t.Context(), h.all[2], noise(100, 2_500_000)
-	away.must("bucket", "set", harness.Bucket, "--stale-reads", "on")
+	away.retry("bucket", "set", harness.Bucket, "--stale-reads", "on")
 	eventually(t, "storing a photo", func(ctx context.Context) error { return put(ctx, away.s3, "photo", photo) })
 	reads := func(ctx context.Context) error {
 		got, err := get(ctx, away.s3, "photo")
@@ -240,8 +212,8 @@ func joinedCutOff(t *testing.T, h *homes) {
 		t.Error(err)
 	}
 
-	away.run.Kill()
-	away.start(nil, "server")
+	away.Kill()
+	away.Launch(nil, "server")
 	started := time.Now()
 	eventually(t, "a new bucket in the other homes", func(ctx context.Context) error {
 		_, err := h.all[0].s3.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: aws.String("meanwhile")})
@@ -251,7 +223,7 @@ func joinedCutOff(t *testing.T, h *homes) {
 	t.Logf("read %v after the start", time.Since(started))
 
 	h.net.Heal()
-	away.await("Ctrl-C stops it.")
+	away.Process.AwaitReady()
 	eventually(t, "writing again", func(ctx context.Context) error { return put(ctx, away.s3, "note", "eggs") })
 	eventually(t, "deleting the new bucket", func(ctx context.Context) error {
 		_, err := away.s3.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: aws.String("meanwhile")})

@@ -65,7 +65,7 @@ func (c *items) do(ctx context.Context, method, target, token, body string) (str
 func benchmarkItems(b *testing.B, delay time.Duration) {
 	c := geo.Start(b, geo.Options{Link: netns.Link{Delay: delay}})
 	at := func(zone int) *items {
-		return &items{&http.Client{Transport: c.Client(zone).Transport()}, c.Process(fmt.Sprintf("gateway-%d", zone)).K2V()}
+		return &items{&http.Client{Transport: c.Client(zone).Transport()}, c.Process(fmt.Sprintf("gateway-%d", zone)).K2V}
 	}
 	near, far := at(1), at(2)
 	report := func(b *testing.B, took []time.Duration) {

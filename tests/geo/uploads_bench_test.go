@@ -54,7 +54,7 @@ func BenchmarkCrowdedLine(b *testing.B) {
 		b.Run(fmt.Sprintf("home%d", hung+1), func(b *testing.B) {
 			u := newUploader(b, 1)
 			u.measure("first photo", 1, 1_100_000, u.object)
-			u.all[hung].run.Signal(child.Pause)
+			u.all[hung].Process.Signal(child.Pause)
 			u.measure("8 photos of 1 MB", 8, 1_100_000, u.object)
 			u.measure("400 objects of 30 KB", 400, 30_000, u.object)
 			u.measure("400 objects of 6 KB", 400, 6_000, u.object)

@@ -1,7 +1,12 @@
 package harness
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"path/filepath"
 	"strings"
 
@@ -50,4 +55,23 @@ func (p *Process) AwaitOutput(text string, options ...require.Option) {
 func (p *Process) AwaitReady(options ...require.Option) {
 	p.t.Helper()
 	p.AwaitOutput(readyMessage, options...)
+}
+
+// CheckStatus sends one GET request, and returns an error unless the response has the wanted status.
+func CheckStatus(ctx context.Context, client *http.Client, url string, want int) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+
+	if resp.StatusCode == want {
+		return nil
+	}
+	body, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
+	return errors.Join(fmt.Errorf("got %s: %s", resp.Status, bytes.TrimSpace(body)), err)
 }

@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"syscall"
 	"testing"
-	"time"
 
 	"hangar.example/hangar.git/internal/glob"
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 )
 
@@ -20,8 +20,8 @@ type Cluster struct {
 	Admin     string
 	NATS      string // URL
 	Processes []ClusterProcess
+	Process   *Process // the supervisor
 	t         testing.TB
-	p         *Process
 }
 
 // ClusterProcess is one process of a cluster.
@@ -55,39 +55,33 @@ func StartClusterOn(t testing.TB, dir string, env []string, args ...string) *Clu
 
 func startCluster(t testing.TB, dir, bin string, env, args []string) *Cluster {
 	t.Helper()
+	c := LaunchCluster(t, dir, bin, env, args...)
+	c.Process.AwaitReady(require.Within(2 * startTimeout))
+	c.Reload()
+	return c
+}
+
+// LaunchCluster starts `hangar dev` from the binaries in bin, and does not wait until it serves.
+func LaunchCluster(t testing.TB, dir, bin string, env []string, args ...string) *Cluster {
+	t.Helper()
 	c := &Cluster{Dir: dir, t: t}
-	old := c.load() // such a file says nothing of this start
-	env = append([]string{
-		"HANGAR_ADMIN_TOKEN=" + AdminToken, "HANGAR_DEFAULT_ACCESS_KEY=" + AccessKey,
-		"HANGAR_DEFAULT_SECRET_KEY=" + SecretKey, "HANGAR_DEFAULT_BUCKET=" + Bucket,
-	}, env...)
-	c.p = Run(t, env, filepath.Join(bin, "hangar"), append([]string{"dev", "--data", c.Dir}, args...)...)
-	t.Cleanup(c.p.Stop)
-	deadline := time.Now().Add(2 * startTimeout)
-	for old && !strings.Contains(c.p.Output(), "Ctrl-C stops it") || !c.load() {
-		select {
-		case <-c.p.done:
-			t.Fatalf("the cluster ended before it served:\n%s", c.p.Output())
-		case <-time.After(50 * time.Millisecond): // polls another process
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the cluster does not serve:\n%s\n%s", c.p.Output(), c.Logs())
-		}
-	}
+	env = slices.Concat(DefaultKeyEnv(), []string{"HANGAR_ADMIN_TOKEN=" + AdminToken}, env)
+	c.Process = Run(t, env, filepath.Join(bin, "hangar"), append([]string{"dev", "--data", dir}, args...)...)
+
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs())
 		}
+		c.Stop()
 	})
 	return c
 }
 
-// load reads what `hangar dev` wrote once the cluster was ready.
-func (c *Cluster) load() bool {
+// Reload reads the addresses and the process ids, which change when a process restarts.
+func (c *Cluster) Reload() {
+	c.t.Helper()
 	b, err := os.ReadFile(filepath.Join(c.Dir, "cluster.json"))
-	if err != nil {
-		return false
-	}
+	require.NoError(c.t, err)
 	var f struct {
 		S3        []string         `json:"s3"`
 		K2V       []string         `json:"k2v"`
@@ -99,7 +93,6 @@ func (c *Cluster) load() bool {
 		c.t.Fatalf("cluster.json: %v", err)
 	}
 	c.S3, c.K2V, c.Admin, c.NATS, c.Processes = f.S3, f.K2V, f.Admin, f.NATS, f.Processes
-	return true
 }
 
 // Logs is the end of every process's log.
@@ -120,7 +113,7 @@ func (c *Cluster) Logs() string {
 }
 
 // Stop ends all processes.
-func (c *Cluster) Stop() { c.p.Stop() }
+func (c *Cluster) Stop() { c.Process.Stop() }
 
 // Signal sends sig to the named process.
 func (c *Cluster) Signal(name string, sig syscall.Signal) {

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/shared/wire/freeport"
 )
@@ -67,18 +68,6 @@ func Root(t testing.TB) string {
 	}
 }
 
-// Server is one `hangar server` process on one directory.
-type Server struct {
-	Dir   string
-	S3    string // http://127.0.0.1:port
-	K2V   string // the same
-	Admin string
-	// Env is added to the environment of every start.
-	Env []string
-	t   testing.TB
-	p   *Process
-}
-
 // FreeAddr returns a loopback address nobody listens on at the moment, and which no
 // outgoing connection takes: systems give those higher ports.
 func FreeAddr(t testing.TB) string {
@@ -92,72 +81,6 @@ func FreeAddr(t testing.TB) string {
 
 // FindAddr is FreeAddr where there is no test to end.
 func FindAddr() (string, error) { return freeport.Addr(context.Background()) }
-
-// Start runs a server on a fresh directory and waits until it serves. It is
-// stopped when the test ends.
-func Start(t testing.TB, env ...string) *Server {
-	t.Helper()
-	return StartOn(t, t.TempDir(), env...)
-}
-
-// StartOn is Start on a given directory.
-func StartOn(t testing.TB, dir string, env ...string) *Server {
-	t.Helper()
-	s3, k2v, admin := FreeAddr(t), FreeAddr(t), FreeAddr(t)
-	s := &Server{Dir: dir, S3: "http://" + s3, K2V: "http://" + k2v, Admin: "http://" + admin, t: t}
-	s.Env = append([]string{
-		"HANGAR_S3_ADDR=" + s3, "HANGAR_K2V_ADDR=" + k2v, "HANGAR_ADMIN_ADDR=" + admin, "HANGAR_ADMIN_TOKEN=" + AdminToken,
-		"HANGAR_DEFAULT_ACCESS_KEY=" + AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + SecretKey,
-		"HANGAR_DEFAULT_BUCKET=" + Bucket, "HANGAR_WEB_ADDR=" + FreeAddr(t),
-	}, env...)
-	s.Restart()
-	t.Cleanup(s.Stop)
-	return s
-}
-
-// Restart starts the process again after Kill or Stop.
-func (s *Server) Restart() {
-	s.t.Helper()
-	s.launch()
-	s.p.AwaitHealthy(s.Admin + "/health")
-}
-
-// RestartFailing is Restart for a server that is not healthy: it waits until S3
-// is served.
-func (s *Server) RestartFailing() {
-	s.t.Helper()
-	s.launch()
-	s.p.awaitStatus(s.S3+"/", http.StatusForbidden) // nobody signed
-}
-
-// launch does not use Run, whose cleanup would kill a restarted server before the cleanups that
-// still need it. The cleanup of StartOn stops the newest process.
-func (s *Server) launch() {
-	s.t.Helper()
-	cmd := exec.Command(Bin(s.t, "hangar"), "server", "--data", s.Dir)
-	cmd.Env = append(Environ(), s.Env...)
-	s.p = runLogged(s.t, "hangar", cmd, (*exec.Cmd).Start)
-}
-
-// PID of the running process.
-func (s *Server) PID() int { return s.p.cmd.Process.Pid }
-
-// Kill ends the process as kill -9 does.
-func (s *Server) Kill() { s.p.Kill() }
-
-// Stop asks the process to end and waits for it.
-func (s *Server) Stop() { s.p.Stop() }
-
-// Output is everything the process has printed so far.
-func (s *Server) Output() string { return s.p.Output() }
-
-// AdminCall does one Admin API request with the token and decodes the answer.
-func (s *Server) AdminCall(method, path string, in, out any) {
-	s.t.Helper()
-	if err := AdminCall(s.Admin, method, path, in, out); err != nil {
-		s.t.Fatal(err)
-	}
-}
 
 // AdminCall does one Admin API request with the test token.
 func AdminCall(endpoint, method, path string, in, out any) error {
@@ -246,7 +169,7 @@ func runLogged(t testing.TB, called string, cmd *exec.Cmd, start func(*exec.Cmd)
 }
 
 // Launch is RunWith for those who cannot fail a test. Of the result only those
-// methods may be used that need no test: PID, Done and Output.
+// methods may be used that need no test: PID, Done, Exited, Ready, Wait and Output.
 func Launch(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
 	p := &Process{cmd: cmd, done: make(chan struct{})}
 	// Die with the test, also when the test is killed.
@@ -324,28 +247,11 @@ func (p *Process) AwaitHealthy(url string) {
 // awaitStatus waits until url answers with a status.
 func (p *Process) awaitStatus(url string, want int) {
 	p.t.Helper()
-	deadline := time.Now().Add(startTimeout)
-	for {
-		select {
-		case <-p.done:
-			p.t.Fatalf("%s ended before it served: %v\n%s", p.cmd.Path, p.err, p.Output())
-		default:
-		}
-		req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, url, nil)
-		if err != nil {
-			p.t.Fatal(err)
-		}
-		if resp, err := http.DefaultClient.Do(req); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == want {
-				return
-			}
-		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("%s does not answer %d after %v\n%s", url, want, startTimeout, p.Output())
-		}
-		time.Sleep(20 * time.Millisecond) // polls another process: there is no event to await
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
+	p.Await(fmt.Sprintf("%s answers %d", url, want), func() error {
+		return CheckStatus(ctx, http.DefaultClient, url, want)
+	}, require.During(ctx), require.Every(20*time.Millisecond))
 }
 
 // Kill ends the program as kill -9 does.

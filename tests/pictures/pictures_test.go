@@ -19,29 +19,29 @@ import (
 
 // machine is a running `hangar server` or `hangar join`, with its addresses.
 type machine struct {
-	t                  *testing.T
-	s3, admin, cluster string
+	*harness.Server
+	t       *testing.T
+	cluster string
 }
 
 func startMachine(t *testing.T, zone string, env []string, args ...string) machine {
 	t.Helper()
-	m := machine{t, harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
-	env = append(env, "HANGAR_ZONE="+zone, "HANGAR_S3_ADDR="+m.s3, "HANGAR_ADMIN_ADDR="+m.admin, "HANGAR_CLUSTER_ADDR="+m.cluster, "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=")
-	p := harness.Run(t, env, harness.Bin(t, "hangar"), append(args, "--data", t.TempDir())...)
-	p.AwaitHealthy("http://" + m.admin + "/health")
-	return m
+	cluster := harness.FreeAddr(t)
+	s := harness.NewServer(t, t.TempDir(), "HANGAR_ZONE="+zone, "HANGAR_CLUSTER_ADDR="+cluster, "HANGAR_K2V_ADDR=", "HANGAR_WEB_ADDR=")
+	s.Launch(env, args...).AwaitHealthy(s.Admin + "/health")
+	return machine{s, t, cluster}
 }
 
 func (m machine) hangar(env []string, args ...string) string {
 	m.t.Helper()
-	env = append(env, "HANGAR_ADMIN_ENDPOINT=http://"+m.admin, "HANGAR_ADMIN_TOKEN="+harness.AdminToken)
+	env = append(env, "HANGAR_ADMIN_ENDPOINT="+m.Admin, "HANGAR_ADMIN_TOKEN="+harness.AdminToken)
 	return harness.Command(m.t, env, harness.Bin(m.t, "hangar"), args...)
 }
 
 // fill creates a bucket with objects of the given size.
 func (m machine) fill(ctx context.Context, bucket string, objects, size int) {
 	m.t.Helper()
-	c := harness.SDK("http://" + m.s3)
+	c := harness.SDK(m.S3)
 	if _, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}); err != nil {
 		m.t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestConsole(t *testing.T) {
 	}, "backup", "s3://offsite/hangar", "--new")
 
 	b := consoletest.Open(t)
-	b.SignIn("http://"+first.admin, harness.AdminToken)
+	b.SignIn(first.Admin, harness.AdminToken)
 	b.Shows("all replicas are in place", "The last backup completed", "Stored")
 	b.Eval(`await until(() => document.querySelectorAll('tbody tr').length >= 3 && !document.querySelector('tbody').innerText.includes('…'));`)
 	if err := os.WriteFile(filepath.Join(dir, "console.png"), b.Screenshot(1280, 680), 0o644); err != nil {

@@ -32,31 +32,29 @@ func (b build) path(local string) string {
 
 // server is an emulated server and its data directory.
 type server struct {
+	*harness.Server
 	build
-	t                      *testing.T
-	dir, s3Addr, adminAddr string
-	process                *harness.Process
+	t   *testing.T
+	dir string // Dir in the form of this machine
 }
 
 func newServer(t *testing.T, b build) *server {
 	t.Helper()
-	s := &server{build: b, t: t, dir: filepath.Join(t.TempDir(), "my data"), s3Addr: harness.FreeAddr(t), adminAddr: harness.FreeAddr(t)}
+	s := prepareServer(t, b, filepath.Join(t.TempDir(), "my data"))
 	s.start()
 	return s
 }
 
-func (s *server) launch() *harness.Process {
-	return harness.Run(s.t, []string{
-		"HANGAR_S3_ADDR=" + s.s3Addr, "HANGAR_ADMIN_ADDR=" + s.adminAddr,
-		"HANGAR_K2V_ADDR=" + harness.FreeAddr(s.t), "HANGAR_WEB_ADDR=" + harness.FreeAddr(s.t),
-		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey,
-	}, s.emulator, s.binary, "server", "--data", s.path(s.dir))
+func prepareServer(t *testing.T, b build, dir string) *server {
+	s := harness.NewServer(t, b.path(dir), "HANGAR_DEFAULT_ACCESS_KEY="+harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY="+harness.SecretKey)
+	s.Wrapper = []string{b.emulator}
+	s.Binary = b.binary
+	return &server{Server: s, build: b, t: t, dir: dir}
 }
 
 func (s *server) start() {
 	s.t.Helper()
-	s.process = s.launch()
-	s.process.AwaitHealthy("http://" + s.adminAddr + "/health")
+	s.Launch(nil, "server").AwaitHealthy(s.Admin + "/health")
 }
 
 // hangar runs a command of the emulated binary against the server.
@@ -116,12 +114,12 @@ func TestEmulatedServer(t *testing.T) {
 		t.Skip("make emulator-test runs it")
 	}
 	s, stored := newServer(t, b), objects{}
-	endpoint := "http://" + s.s3Addr
+	endpoint := s.S3
 	if _, err := harness.SDK(endpoint).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(bucket)}); err != nil {
 		t.Fatal(err)
 	}
 
-	second := (&server{build: b, t: t, dir: s.dir, s3Addr: harness.FreeAddr(t), adminAddr: harness.FreeAddr(t)}).launch()
+	second := prepareServer(t, b, s.dir).Launch(nil, "server")
 	if code, err := second.Wait(2 * time.Minute); err != nil || code != 1 || !strings.Contains(second.Output(), "in use by another hangar server") {
 		t.Errorf("a second server on the directory: exit code %d, %v\n%s", code, err, second.Output())
 	}
@@ -129,7 +127,7 @@ func TestEmulatedServer(t *testing.T) {
 	// The second round recovers from Badger's tables as well as from the write-ahead logs.
 	for range 2 {
 		stored.upload(t, endpoint)
-		s.process.Kill()
+		s.Kill()
 		s.start()
 		stored.verify(t, endpoint)
 	}
@@ -139,14 +137,14 @@ func TestEmulatedServer(t *testing.T) {
 	s.hangar("backup", backup, "--new")
 	stored.upload(t, endpoint)
 	s.hangar("backup", backup, "--verify")
-	s.process.Kill()
-	if out := s.process.Output(); strings.Contains(out, "ERROR") {
+	s.Kill()
+	if out := s.Output(); strings.Contains(out, "ERROR") {
 		t.Errorf("the server logged errors:\n%s", out)
 	}
 
 	restored := newServer(t, b)
 	restored.hangar("restore", backup)
-	stored.verify(t, "http://"+restored.s3Addr)
+	stored.verify(t, restored.S3)
 
 	// The native build reads the data directory of the emulated build.
 	stored.verify(t, harness.StartOn(t, s.dir).S3)

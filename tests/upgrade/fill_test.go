@@ -60,8 +60,8 @@ func (s *store) fill(ctx context.Context) {
 	put("deleted", body(2, 40_000))
 	_, err := c.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: aws.String("deleted")})
 	require.NoError(s.t, err)
-	s.fillUploads(ctx, c, bucket, must)
-	s.fillSettings(ctx, c, must)
+	s.fillUploads(ctx, c, bucket)
+	s.fillSettings(ctx, c)
 
 	items := s.items(harness.Bucket)
 	require.NoError(s.t, items.InsertItem(ctx, "mail", "inbox", "", []byte("one")))
@@ -74,7 +74,7 @@ func (s *store) fill(ctx context.Context) {
 	require.NoError(s.t, items.DeleteItem(ctx, "mail", "deleted", gone.Token))
 }
 
-func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string, must func(error)) {
+func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string) {
 	for _, key := range []string{"parts", "unfinished"} {
 		up, err := c.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: bucket, Key: &key, Metadata: map[string]string{"in": "parts"}, ChecksumAlgorithm: types.ChecksumAlgorithmSha256})
 		require.NoError(s.t, err)
@@ -95,7 +95,7 @@ func (s *store) fillUploads(ctx context.Context, c *s3.Client, bucket *string, m
 	}
 }
 
-func (s *store) fillSettings(ctx context.Context, c *s3.Client, must func(error)) {
+func (s *store) fillSettings(ctx context.Context, c *s3.Client) {
 	second := aws.String("second")
 	_, err := c.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: second})
 	require.NoError(s.t, err)

@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -20,46 +19,31 @@ import (
 
 // joinedMachine is a `hangar server` whose binary changes between starts.
 type joinedMachine struct {
-	t                       *testing.T
-	dir, s3, admin, cluster string
-	process                 *harness.Process
+	*harness.Server
+	t *testing.T
 }
 
 func newJoinedMachine(t *testing.T) *joinedMachine {
-	return &joinedMachine{t: t, dir: t.TempDir(), s3: harness.FreeAddr(t), admin: harness.FreeAddr(t), cluster: harness.FreeAddr(t)}
+	return &joinedMachine{harness.NewServer(t, t.TempDir(), "HANGAR_CLUSTER_ADDR="+harness.FreeAddr(t), "HANGAR_ADMIN_TOKEN="+harness.AdminToken), t}
 }
 
 func (m *joinedMachine) launch(binary string, env []string, args ...string) {
-	if m.process != nil {
-		m.process.Stop()
-	}
-	m.process = harness.Run(m.t, append(env,
-		"HANGAR_S3_ADDR="+m.s3, "HANGAR_ADMIN_ADDR="+m.admin, "HANGAR_CLUSTER_ADDR="+m.cluster, "HANGAR_ADMIN_TOKEN="+harness.AdminToken,
-		"HANGAR_K2V_ADDR="+harness.FreeAddr(m.t), "HANGAR_WEB_ADDR="+harness.FreeAddr(m.t),
-	), binary, append(args, "--data", m.dir)...)
+	m.Stop()
+	m.Binary = binary
+	m.Launch(env, args...)
 }
 
 func (m *joinedMachine) restart(binary string, env ...string) {
 	m.t.Helper()
 	m.launch(binary, env, "server")
-	m.awaitReady()
-}
-
-func (m *joinedMachine) awaitReady() {
-	m.t.Helper()
-	require.Eventually(m.t, "the server is ready", func() error {
-		if out := m.process.Output(); !strings.Contains(out, "Ctrl-C") {
-			return errors.New(out)
-		}
-		return nil
-	}, require.Within(2*time.Minute))
+	m.Process.AwaitReady(require.Within(2 * time.Minute))
 }
 
 func (m *joinedMachine) awaitLevel(level, limit feature.Level) {
 	m.t.Helper()
 	require.Eventually(m.t, "the feature level settles", func() error {
 		var s adminv2.ClusterStatus
-		err := harness.AdminCall("http://"+m.admin, http.MethodGet, "/v2/GetClusterStatus", nil, &s)
+		err := harness.AdminCall(m.Admin, http.MethodGet, "/v2/GetClusterStatus", nil, &s)
 		if err == nil && (s.FeatureLevel != level || s.MaxFeatureLevel != limit || len(s.Outdated) > 0) {
 			return fmt.Errorf("level %d with limit %d, want %d and %d; outdated: %v", s.FeatureLevel, s.MaxFeatureLevel, level, limit, s.Outdated)
 		}
@@ -77,14 +61,14 @@ func TestHeldLevelAllowsRollback(t *testing.T) {
 	a, b := newJoinedMachine(t), newJoinedMachine(t)
 	a.restart(old, "HANGAR_DEFAULT_ACCESS_KEY="+harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY="+harness.SecretKey, "HANGAR_DEFAULT_BUCKET="+harness.Bucket)
 	a.restart(current, hold)
-	client, objects := harness.SDK("http://"+a.s3), map[string]string{"inline": "small", "body": strings.Repeat("body", 2000), "blocks": strings.Repeat("large", 1<<20)}
+	client, objects := harness.SDK(a.S3), map[string]string{"inline": "small", "body": strings.Repeat("body", 2000), "blocks": strings.Repeat("large", 1<<20)}
 	for key, content := range objects {
 		if _, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: new(harness.Bucket), Key: &key, Body: strings.NewReader(content)}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	a.awaitLevel(feature.MinIO, feature.MinIO)
-	a.process.Kill() // the old release must also replay the new one's journal
+	a.Process.Kill() // the old release must also replay the new one's journal
 	a.restart(old)
 	for key, content := range objects {
 		if err := features.CheckObject(ctx, client, harness.Bucket, key, []byte(content)); err != nil {
@@ -93,8 +77,8 @@ func TestHeldLevelAllowsRollback(t *testing.T) {
 	}
 
 	a.restart(current, hold)
-	b.launch(current, nil, strings.Fields(harness.Command(t, nil, current, "invite", "--data", a.dir))[1:]...)
-	b.awaitReady()
+	b.launch(current, nil, strings.Fields(harness.Command(t, nil, current, "invite", "--data", a.Dir))[1:]...)
+	b.Process.AwaitReady(require.Within(2 * time.Minute))
 	b.awaitLevel(feature.MinIO, feature.MinIO) // by the other machine's setting
 	b.restart(old)
 	b.restart(current)
@@ -102,7 +86,7 @@ func TestHeldLevelAllowsRollback(t *testing.T) {
 	a.restart(current)
 	b.awaitLevel(feature.Newest, 0)
 	b.launch(old, nil, "server")
-	if exit, err := b.process.Wait(time.Minute); exit != 1 || !strings.Contains(b.process.Output(), "newer version") {
+	if exit, err := b.Process.Wait(time.Minute); exit != 1 || !strings.Contains(b.Process.Output(), "newer version") {
 		t.Errorf("release 1.0 does not refuse to start: exit code %d, %v", exit, err)
 	}
 }

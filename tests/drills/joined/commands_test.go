@@ -23,11 +23,11 @@ func TestFirstOfTwoDies(t *testing.T) {
 			s := newStore(t, "attic", "parents")
 			attic, parents := s.machines[0], s.machines[1]
 			s.write(parents)
-			parents.must("bucket", "set", harness.Bucket, "--stale-reads", "on")
+			parents.Hangar("bucket", "set", harness.Bucket, "--stale-reads", "on")
 			parents.says("No machine may fail")
 			attic.powerOff()
 			if restarted {
-				parents.run.Stop()
+				parents.Stop()
 				parents.launch("server")
 			}
 			const command = "hangar machine remove attic --lost"
@@ -39,12 +39,12 @@ func TestFirstOfTwoDies(t *testing.T) {
 			require.Eventually(t, "the survivor sees its own services", func() error { return servicesUp(parents, 4) }, require.Within(timeout))
 			parents.s3("stale reads", s.CheckObjects)
 
-			parents.must(append(strings.Fields(command)[1:], "--yes")...)
+			parents.Hangar(append(strings.Fields(command)[1:], "--yes")...)
 			s.forget(attic)
 			s.verify("the first machine was removed")
 			s.write(parents)
 			s.awaitHealthy()
-			if status := parents.must("status"); strings.Contains(status, "attic") || strings.Contains(status, "Warning") {
+			if status := parents.Hangar("status"); strings.Contains(status, "attic") || strings.Contains(status, "Warning") {
 				t.Errorf("hangar status:\n%s", status)
 			}
 		})
@@ -63,7 +63,7 @@ func TestAnyMachineMayFailAfterApply(t *testing.T) {
 		t.Fatalf("hangar layout apply --wait:\n%s", said)
 	}
 	attic.powerOff()
-	require.NoError(t, os.RemoveAll(attic.dir))
+	require.NoError(t, os.RemoveAll(attic.Dir))
 	s.write(parents)
 	s.verify("the first machine is destroyed", office)
 	s.replace(attic, "cellar")
@@ -89,18 +89,18 @@ func TestOnlyRelayCannotBeRemoved(t *testing.T) {
 	if said := s.setCopies(3); !strings.Contains(said, warning) || !strings.Contains(said, "port 3901") || strings.Contains(said, "Any one machine may fail") {
 		t.Errorf("hangar layout apply --wait:\n%s", said)
 	}
-	if list := parents.must("machine", "list"); strings.Contains(list, "offline") {
+	if list := parents.Hangar("machine", "list"); strings.Contains(list, "offline") {
 		t.Errorf("a relayed machine is not up:\n%s", list)
 	}
-	parents.must("layout", "config", "--copies", "2")
+	parents.Hangar("layout", "config", "--copies", "2")
 	parents.refuses(warning, "machine", "remove", "attic", "--yes")
 	parents.refuses(warning, "machine", "remove", "attic", "--lost", "--yes")
 	s.verify("the removal was refused")
-	office.run.Stop()
-	office.env = nil
+	office.Stop()
+	office.Env = nil
 	office.start()
 	parents.says("Any one machine may fail")
-	parents.must("machine", "remove", "attic", "--yes")
+	parents.Hangar("machine", "remove", "attic", "--yes")
 	attic.powerOff()
 	s.forget(attic)
 	s.write(office)

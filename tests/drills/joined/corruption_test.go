@@ -36,23 +36,23 @@ func TestCorruptControlState(t *testing.T) {
 				s := newStore(t, "attic", "parents", "office")
 				intact, victim, behind := s.machines[0], s.machines[1], s.machines[2]
 				s.write(victim)
-				behind.run.Stop()
+				behind.Stop()
 				s.write(victim)
 				s.write(victim)
 				s.awaitExport(victim)
 				intact.powerOff()
 				if files.clean {
-					victim.run.Stop()
+					victim.Stop()
 				} else {
 					victim.powerOff()
 				}
-				for _, path := range drills.Glob(t, victim.dir, files.pattern) {
+				for _, path := range drills.Glob(t, victim.Dir, files.pattern) {
 					drills.Rewrite(t, path, corrupt)
 				}
 				victim.launch("server")
 				behind.launch("server")
 				require.Eventually(t, "the two servers have elected a leader, or the corrupt one has noticed", func() error {
-					if out := victim.run.Output(); !decided.MatchString(out) {
+					if out := victim.Output(); !decided.MatchString(out) {
 						return errors.New(out)
 					}
 					return nil

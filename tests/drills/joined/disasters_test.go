@@ -40,36 +40,36 @@ var disasters = []disaster{
 	{"lost control state", func(s *store, m *machine) { s.lose(m, "nats-2", "control.export*") }},
 	{"lost log of the block index", func(s *store, m *machine) {
 		m.powerOff()
-		drills.Remove(s.t, m.dir, "blocks/index/*.mem")
+		drills.Remove(s.t, m.Dir, "blocks/index/*.mem")
 		m.start()
 	}},
 	{"corrupt tables and body", func(s *store, m *machine) {
 		body := rand.Text() + rand.Text() + rand.Text()
 		s.put(m, "body", body+strings.Repeat(rand.Text(), 100))
-		m.run.Stop()
-		drills.CorruptTable(s.t, filepath.Join(m.dir, "meta", "rows"))
-		drills.TruncateTable(s.t, filepath.Join(m.dir, "blocks", "index"))
-		drills.CorruptContent(s.t, filepath.Join(m.dir, "meta", "bodies"), body)
+		m.Stop()
+		drills.CorruptTable(s.t, filepath.Join(m.Dir, "meta", "rows"))
+		drills.TruncateTable(s.t, filepath.Join(m.Dir, "blocks", "index"))
+		drills.CorruptContent(s.t, filepath.Join(m.Dir, "meta", "bodies"), body)
 		m.start()
 	}},
 	{"torn copy", func(s *store, m *machine) {
 		s.put(m, "torn", "x")
-		m.run.Kill()
-		drills.TearJournal(s.t, filepath.Join(m.dir, "meta"))
+		m.Kill()
+		drills.TearJournal(s.t, filepath.Join(m.Dir, "meta"))
 		m.start()
 	}},
 	{"files removed under the server", func(s *store, m *machine) {
-		drills.Remove(s.t, m.dir, "meta/bodies/*.seg", "blocks/segments/*.seg", "meta/rows/MANIFEST", "blocks/index/MANIFEST")
+		drills.Remove(s.t, m.Dir, "meta/bodies/*.seg", "blocks/segments/*.seg", "meta/rows/MANIFEST", "blocks/index/MANIFEST")
 		s.write(m)
 		for _, name := range []string{"meta/rows/MANIFEST", "blocks/index/MANIFEST"} {
-			require.Eventually(s.t, name+" is written again", func() error { _, err := os.Stat(filepath.Join(m.dir, name)); return err }, require.Within(timeout))
+			require.Eventually(s.t, name+" is written again", func() error { _, err := os.Stat(filepath.Join(m.Dir, name)); return err }, require.Within(timeout))
 		}
-		m.run.Stop()
+		m.Stop()
 		m.start()
 	}},
 	{"power cut everywhere", func(s *store, m *machine) { s.restartAll(m, func(*machine) {}) }},
 	{"NATS folders lost everywhere", func(s *store, m *machine) {
-		s.restartAll(m, func(m *machine) { drills.Remove(s.t, m.dir, "nats-2") })
+		s.restartAll(m, func(m *machine) { drills.Remove(s.t, m.Dir, "nats-2") })
 	}},
 	{"old NATS folders everywhere", func(s *store, m *machine) {
 		old := map[*machine]string{}
@@ -140,7 +140,7 @@ func servicesUp(m *machine, want int) error {
 // in the snapshot.
 func (s *store) outdatedSnapshot(m *machine) string {
 	s.t.Helper()
-	m.run.Stop()
+	m.Stop()
 	old := m.snapshot()
 	m.start()
 	s.awaitHealthy()
@@ -169,40 +169,40 @@ func (s *store) droppedTombstones() (all int) {
 func (s *store) rollBack(m *machine, folder string) {
 	s.t.Helper()
 	old := s.outdatedSnapshot(m)
-	m.run.Stop()
+	m.Stop()
 	m.restore(old, folder)
 	m.start()
-	if strings.Contains(m.run.Output(), "echo restored") {
-		s.t.Errorf("%s offers to bring deleted objects back:\n%s", m.name, m.run.Output())
+	if strings.Contains(m.Output(), "echo restored") {
+		s.t.Errorf("%s offers to bring deleted objects back:\n%s", m.name, m.Output())
 	}
 }
 
 // lose removes files of a stopped machine.
 func (s *store) lose(m *machine, patterns ...string) {
 	s.t.Helper()
-	m.run.Stop()
-	drills.Remove(s.t, m.dir, patterns...)
+	m.Stop()
+	drills.Remove(s.t, m.Dir, patterns...)
 	m.start()
 }
 
 // clone copies a paused machine as a hypervisor does, and starts the copy beside the original.
 func (s *store) clone(m *machine) {
 	s.t.Helper()
-	twin := s.newMachine(m.name, m.env...)
-	m.run.Signal(child.Pause)
+	twin := s.newMachine(m.name, m.Env...)
+	m.Process.Signal(child.Pause)
 	require.Eventually(s.t, m.name+" is paused", func() error {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.run.PID()))
+		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.Process.PID()))
 		if err == nil && !bytes.Contains(stat, []byte(") T ")) {
 			err = errors.New(string(stat))
 		}
 		return err
 	}, require.Within(timeout))
-	drills.CopyFolder(s.t, m.dir, twin.dir)
-	m.run.Signal(child.Resume)
+	drills.CopyFolder(s.t, m.Dir, twin.Dir)
+	m.Process.Signal(child.Resume)
 	s.put(m, "since the clone", "x")
 	twin.launch("server")
-	if twin.outcome() || !strings.Contains(twin.run.Output(), "is already running") || m.ended() {
-		s.t.Fatalf("the clone says:\n%s\nthe original:\n%s", twin.run.Output(), m.run.Output())
+	if twin.outcome() || !strings.Contains(twin.Output(), "is already running") || m.Process.Exited() {
+		s.t.Fatalf("the clone says:\n%s\nthe original:\n%s", twin.Output(), m.Output())
 	}
 }
 
@@ -234,7 +234,7 @@ func (s *store) restartAll(first *machine, meanwhile func(*machine)) {
 func (s *store) awaitExport(m *machine) {
 	s.t.Helper()
 	require.Eventually(s.t, "control.export on "+m.name, func() error {
-		b, err := os.ReadFile(filepath.Join(m.dir, "control.export"))
+		b, err := os.ReadFile(filepath.Join(m.Dir, "control.export"))
 		if err == nil && bytes.Count(b, []byte(s.keys[len(s.keys)-1].AccessKeyID)) < 3 { // the key's record name and body, and its bucket permission
 			err = errors.New("the newest key is missing")
 		}

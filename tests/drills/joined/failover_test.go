@@ -56,11 +56,11 @@ func (s *store) replace(lost *machine, name string) {
 	s.forget(lost)
 	at := s.machines[0]
 	at.says("hangar machine remove " + lost.name + " --lost")
-	at.must("machine", "remove", lost.name, "--lost", "--yes")
+	at.Hangar("machine", "remove", lost.name, "--lost", "--yes")
 	at.says("hangar invite")
 	s.join(name)
 	at.says("hangar layout apply --wait")
-	at.must("layout", "apply", "--yes", "--wait")
+	at.Hangar("layout", "apply", "--yes", "--wait")
 }
 
 // firstWrites returns the time until all machines have stored an object, and the time until all

@@ -2,13 +2,9 @@ package joined
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,58 +29,38 @@ const opsAddr = "127.0.0.1:3909"
 
 // machine is a host with a data directory and, possibly, a running server.
 type machine struct {
+	*harness.Server
 	t    testing.TB
 	net  *netns.Network
 	host *netns.Host
 	name string // the host name, which a clone or a reinstalled machine shares
-	dir  string
-	env  []string
-	run  *harness.Process
 }
 
 // launch starts a long-running hangar command without waiting until it is ready.
 func (m *machine) launch(args ...string) {
 	m.t.Helper()
 	m.net.Mend(m.host.Name(), netns.Everyone)
-	named := []string{"--uts", "sh", "-c", `hostname "$0" && exec "$@"`, m.name, harness.Bin(m.t, "hangar"), "--data", m.dir}
-	cmd := exec.Command("unshare", append(named, args...)...) //nolint:noctx // it ends with the test
-	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HANGAR_OPS_ADDR=" + opsAddr, "HANGAR_META_TOMBSTONE_GRACE=2s", "HANGAR_META_REPAIR_INTERVAL=2s"}, m.env...)
-	m.run = harness.RunWith(m.t, m.host.Name(), cmd, m.host.Start)
+	m.Wrapper = []string{"unshare", "--uts", "sh", "-c", `hostname "$0" && exec "$@"`, m.name}
+	m.Launch([]string{"HANGAR_OPS_ADDR=" + opsAddr, "HANGAR_META_TOMBSTONE_GRACE=2s", "HANGAR_META_REPAIR_INTERVAL=2s"}, args...)
 }
 
 // outcome waits until the server is ready or has exited, and reports whether it is ready.
 func (m *machine) outcome() (ready bool) {
 	m.t.Helper()
-	require.Eventually(m.t, m.name+" is ready or ends", func() error {
-		if ready = strings.Contains(m.run.Output(), "Ctrl-C stops it."); ready || m.ended() {
-			return nil
-		}
-		return errors.New(m.run.Output())
-	}, require.Within(timeout))
-	return ready
-}
-
-func (m *machine) ended() bool {
-	select {
-	case <-m.run.Done():
-		return true
-	default:
-		return false
-	}
+	require.Until(m.t, m.name+" is ready or exits", func() bool { return m.Process.Ready() || m.Process.Exited() }, require.Within(timeout))
+	return m.Process.Ready()
 }
 
 func (m *machine) awaitReady() {
 	m.t.Helper()
-	if !m.outcome() {
-		m.t.Fatalf("%s has ended:\n%s", m.name, m.run.Output())
-	}
+	m.Process.AwaitReady(require.Within(timeout))
 }
 
 // awaitRefusal waits for the server to exit with code 1 and with the given text in its output.
 func (m *machine) awaitRefusal(words string) {
 	m.t.Helper()
-	if exit, err := m.run.Wait(timeout); err != nil || exit != 1 || !strings.Contains(m.run.Output(), words) {
-		m.t.Fatalf("%s does not end with %q: exit %d, %v\n%s", m.name, words, exit, err, m.run.Output())
+	if exit, err := m.Process.Wait(timeout); err != nil || exit != 1 || !strings.Contains(m.Output(), words) {
+		m.t.Fatalf("%s does not end with %q: exit %d, %v\n%s", m.name, words, exit, err, m.Output())
 	}
 }
 
@@ -98,37 +74,13 @@ func (m *machine) start() {
 // connections close.
 func (m *machine) powerOff() {
 	m.net.Cut(m.host.Name(), netns.Everyone)
-	m.run.Kill()
-}
-
-// hangar runs a command to completion and returns its output.
-func (m *machine) hangar(args ...string) (string, error) {
-	var out bytes.Buffer
-	err := m.exec(&out, &out, args)
-	return out.String(), err
-}
-
-func (m *machine) exec(stdout, stderr io.Writer, args []string) error {
-	ctx, cancel := context.WithTimeout(m.t.Context(), timeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, harness.Bin(m.t, "hangar"), append(args, "--data", m.dir)...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{}, stdout, stderr
-	return m.host.Run(cmd)
-}
-
-func (m *machine) must(args ...string) string {
-	m.t.Helper()
-	out, err := m.hangar(args...)
-	if err != nil {
-		m.t.Fatalf("%s: hangar %s: %v\n%s", m.name, strings.Join(args, " "), err, out)
-	}
-	return out
+	m.Kill()
 }
 
 // refuses runs a command that must fail with the given text in its output.
 func (m *machine) refuses(words string, args ...string) {
 	m.t.Helper()
-	if out, err := m.hangar(args...); err == nil || !strings.Contains(out, words) {
+	if out, err := m.TryHangar(args...); err == nil || !strings.Contains(out, words) {
 		m.t.Fatalf("%s: hangar %s does not fail with %q: %v\n%s", m.name, strings.Join(args, " "), words, err, out)
 	}
 }
@@ -137,7 +89,7 @@ func (m *machine) refuses(words string, args ...string) {
 func (m *machine) says(words string) (out string) {
 	m.t.Helper()
 	require.Eventually(m.t, fmt.Sprintf("hangar status on %s says %q", m.name, words), func() (err error) {
-		if out, err = m.hangar("status"); err != nil || !strings.Contains(out, words) {
+		if out, err = m.TryHangar("status"); err != nil || !strings.Contains(out, words) {
 			return errors.New(out)
 		}
 		return nil
@@ -148,7 +100,7 @@ func (m *machine) says(words string) (out string) {
 // decode runs a command with --json and decodes its output.
 func (m *machine) decode(into any, args ...string) error {
 	var stdout, stderr bytes.Buffer
-	if err := m.exec(&stdout, &stderr, append(args, "--json")); err != nil {
+	if err := m.Exec(&stdout, &stderr, append(args, "--json")...); err != nil {
 		return fmt.Errorf("%w: %s%s", err, &stdout, &stderr)
 	}
 	return json.Unmarshal(stdout.Bytes(), into)
@@ -163,12 +115,12 @@ func (m *machine) status() (s adminv2.ClusterStatus, err error) {
 func (m *machine) snapshot() string {
 	m.t.Helper()
 	to := filepath.Join(m.t.TempDir(), "snapshot")
-	drills.CopyFolder(m.t, m.dir, to)
+	drills.CopyFolder(m.t, m.Dir, to)
 	return to
 }
 
 // restore copies a folder of a snapshot back into the data directory.
 func (m *machine) restore(snapshot, folder string) {
 	m.t.Helper()
-	drills.CopyFolder(m.t, filepath.Join(snapshot, folder), filepath.Join(m.dir, folder))
+	drills.CopyFolder(m.t, filepath.Join(snapshot, folder), filepath.Join(m.Dir, folder))
 }

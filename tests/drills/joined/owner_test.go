@@ -78,7 +78,7 @@ func (o *owner) copies() int {
 
 // othersOpen reports whether a machine other than m can be reached.
 func (o *owner) othersOpen(m *machine) bool {
-	return slices.ContainsFunc(o.machines, func(x *machine) bool { return x != m && !slices.Contains(x.env, closedPort) })
+	return slices.ContainsFunc(o.machines, func(x *machine) bool { return x != m && !slices.Contains(x.Env, closedPort) })
 }
 
 // expendable reports whether the cluster has enough replicas and reachable machines to survive the
@@ -107,10 +107,10 @@ func (o *owner) remove(m *machine) bool {
 		return false
 	}
 	at := o.other(m)
-	out, err := at.hangar("machine", "remove", m.name, "--yes")
+	out, err := at.TryHangar("machine", "remove", m.name, "--yes")
 	if err != nil && strings.Contains(out, "hangar layout config --copies") {
-		at.must("layout", "config", "--copies", strconv.Itoa(len(o.machines)-1))
-		out, err = at.hangar("machine", "remove", m.name, "--yes")
+		at.Hangar("layout", "config", "--copies", strconv.Itoa(len(o.machines)-1))
+		out, err = at.TryHangar("machine", "remove", m.name, "--yes")
 	}
 	if err != nil || !strings.Contains(out, "may be switched off and erased") {
 		o.t.Fatalf("hangar machine remove %s: %v\n%s", m.name, err, out)
@@ -153,11 +153,11 @@ func (o *owner) powerCut(m *machine) bool {
 }
 
 func (o *owner) closePort(m *machine) bool {
-	if slices.Contains(m.env, closedPort) || !o.othersOpen(m) {
+	if slices.Contains(m.Env, closedPort) || !o.othersOpen(m) {
 		return false
 	}
-	m.run.Stop()
-	m.env = append(m.env, closedPort)
+	m.Stop()
+	m.Env = append(m.Env, closedPort)
 	m.start()
 	return true
 }
@@ -178,8 +178,8 @@ func (o *owner) restoreSnapshot(m *machine) bool {
 		return true
 	}
 	o.forget(m)
-	if !o.typeAdvice(m.run.Output()) {
-		o.t.Fatalf("%s has ended without advice:\n%s", m.name, m.run.Output())
+	if !o.typeAdvice(m.Output()) {
+		o.t.Fatalf("%s has ended without advice:\n%s", m.name, m.Output())
 	}
 	return true
 }
@@ -217,10 +217,10 @@ func (o *owner) typeAdvice(text string) bool {
 	o.t.Helper()
 	if found := forwardPort.FindStringSubmatch(text); found != nil {
 		m := o.machines[slices.IndexFunc(o.machines, func(m *machine) bool { return m.name == found[1] })]
-		if slices.Contains(m.env, closedPort) {
+		if slices.Contains(m.Env, closedPort) {
 			o.t.Logf("  the port of %s is forwarded", m.name)
-			m.run.Stop()
-			m.env = slices.DeleteFunc(m.env, func(setting string) bool { return setting == closedPort })
+			m.Stop()
+			m.Env = slices.DeleteFunc(m.Env, func(setting string) bool { return setting == closedPort })
 			m.start()
 		}
 		return true
@@ -233,6 +233,6 @@ func (o *owner) typeAdvice(text string) bool {
 	if found[1] == "invite" {
 		return o.addMachine(nil)
 	}
-	o.machines[0].must(append(strings.Fields(found[1]), "--yes")...)
+	o.machines[0].Hangar(append(strings.Fields(found[1]), "--yes")...)
 	return true
 }

@@ -39,7 +39,7 @@ func TestDiskIsReplaced(t *testing.T) {
 				if args[1] == "apply" {
 					args = append(args, "--yes")
 				}
-				attic.must(args...)
+				attic.Hangar(args...)
 			}
 			s.awaitHealthy()
 			attic.says("Any one machine may fail")
@@ -56,10 +56,10 @@ func TestFolderOfAnotherStore(t *testing.T) {
 	harness.Long(t)
 	s, other := newStore(t, "attic", "parents", "office"), newStore(t, "stranger")
 	m, stranger := s.machines[1], other.machines[0]
-	m.run.Stop()
-	stranger.run.Stop()
+	m.Stop()
+	stranger.Stop()
 	swap := func(folder string) {
-		a, b, aside := filepath.Join(m.dir, folder), filepath.Join(stranger.dir, folder), filepath.Join(t.TempDir(), folder)
+		a, b, aside := filepath.Join(m.Dir, folder), filepath.Join(stranger.Dir, folder), filepath.Join(t.TempDir(), folder)
 		require.NoError(t, errors.Join(os.Rename(a, aside), os.Rename(b, a), os.Rename(aside, b)))
 	}
 	for _, folder := range []string{"meta", "blocks"} {
@@ -85,8 +85,8 @@ func TestTwoOldSnapshots(t *testing.T) {
 	older, newer := s.machines[0], s.machines[1]
 	snapshots := map[*machine]string{older: s.outdatedSnapshot(older)}
 	snapshots[newer] = s.outdatedSnapshot(newer)
-	older.run.Stop()
-	newer.run.Stop()
+	older.Stop()
+	newer.Stop()
 	for m, snapshot := range snapshots {
 		m.restore(snapshot, ".")
 		m.launch("server")
@@ -94,7 +94,7 @@ func TestTwoOldSnapshots(t *testing.T) {
 	for m := range snapshots {
 		m.awaitRefusal("docs/operations/recovery.md")
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(newer.dir, "meta", "rows", "age"), []byte("restored\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(newer.Dir, "meta", "rows", "age"), []byte("restored\n"), 0o600))
 	newer.start()
 	older.start()
 	s.awaitHealthy()
@@ -118,20 +118,20 @@ func TestTwoOfThreeAreLost(t *testing.T) {
 	s.machines[0].powerOff()
 	s.machines[1].powerOff()
 	survivor.says("see docs/operations/recovery.md")
-	survivor.run.Stop()
-	survivor.must("control", "restore", "--force", "--yes")
+	survivor.Stop()
+	survivor.Hangar("control", "restore", "--force", "--yes")
 	survivor.start()
-	survivor.must("layout", "rescue", "--yes")
+	survivor.Hangar("layout", "rescue", "--yes")
 	s.verify("the rescue", survivor)
-	if status := survivor.must("status"); strings.Contains(status, "hangar invite") || strings.Contains(status, "--lost") {
+	if status := survivor.Hangar("status"); strings.Contains(status, "hangar invite") || strings.Contains(status, "--lost") {
 		t.Errorf("hangar status advises what cannot work:\n%s", status)
 	}
 	backup := filepath.Join(t.TempDir(), "backup")
-	survivor.must("backup", backup, "--new")
+	survivor.Hangar("backup", backup, "--new")
 
 	fresh := s.newMachine("cellar")
 	fresh.start()
-	fresh.must("restore", backup)
+	fresh.Hangar("restore", backup)
 	fresh.s3("the restore", s.Check)
 }
 
@@ -145,8 +145,8 @@ func TestOnlyControlHostIsOld(t *testing.T) {
 	attic, parents := s.machines[0], s.machines[1]
 	old := s.outdatedSnapshot(attic)
 	s.awaitExport(parents)
-	attic.run.Stop()
-	drills.Remove(t, attic.dir, "control.export*")
+	attic.Stop()
+	drills.Remove(t, attic.Dir, "control.export*")
 	attic.restore(old, "nats")
 	attic.restore(old, "control.export")
 	attic.start()

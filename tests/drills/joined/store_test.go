@@ -57,15 +57,17 @@ func newStore(t testing.TB, first string, others ...string) *store {
 func (s *store) newMachine(name string, env ...string) *machine {
 	s.hosts++
 	host := fmt.Sprintf("%s-%d", name, s.hosts)
-	return &machine{t: s.t, net: s.net, host: s.net.Host(s.t, host, "at "+host), name: name, dir: filepath.Join(s.t.TempDir(), name), env: env}
+	h := s.net.Host(s.t, host, "at "+host)
+	server := harness.NewMachine(s.t, h, filepath.Join(s.t.TempDir(), name), env...)
+	return &machine{Server: server, t: s.t, net: s.net, host: h, name: name}
 }
 
 // join adds a machine, which is invited by the first running machine with an open port.
 func (s *store) join(name string, env ...string) *machine {
 	s.t.Helper()
-	by := s.machines[slices.IndexFunc(s.machines, func(m *machine) bool { return !m.ended() && !slices.Contains(m.env, closedPort) })]
+	by := s.machines[slices.IndexFunc(s.machines, func(m *machine) bool { return !m.Process.Exited() && !slices.Contains(m.Env, closedPort) })]
 	m := s.newMachine(name, env...)
-	m.launch(strings.Fields(by.must("invite"))[1:]...)
+	m.launch(strings.Fields(by.Hangar("invite"))[1:]...)
 	m.awaitReady()
 	s.machines = append(s.machines, m)
 	return m
@@ -78,8 +80,8 @@ func (s *store) forget(m *machine) {
 
 func (s *store) setCopies(n int) string {
 	s.t.Helper()
-	s.machines[0].must("layout", "config", "--copies", strconv.Itoa(n))
-	return s.machines[0].must("layout", "apply", "--yes", "--wait")
+	s.machines[0].Hangar("layout", "config", "--copies", strconv.Itoa(n))
+	return s.machines[0].Hangar("layout", "apply", "--yes", "--wait")
 }
 
 // awaitHealthy waits until every machine reports a healthy cluster with no layout change in
@@ -147,11 +149,11 @@ func (s *store) write(at *machine) {
 	bucket := fmt.Sprintf("round-%d", s.rounds)
 	at.s3("CreateBucket", func(ctx context.Context, c *s3.Client) error { return s.CreateBucket(ctx, c, bucket) })
 	if len(s.keys) > 0 {
-		at.must("key", "delete", s.keys[len(s.keys)-1].AccessKeyID, "--yes")
+		at.Hangar("key", "delete", s.keys[len(s.keys)-1].AccessKeyID, "--yes")
 	}
 	var k key
 	require.NoError(s.t, at.decode(&k, "key", "create", bucket))
-	at.must("bucket", "allow", harness.Bucket, k.AccessKeyID, "--read")
+	at.Hangar("bucket", "allow", harness.Bucket, k.AccessKeyID, "--read")
 	s.keys = append(s.keys, k)
 }
 

@@ -9,11 +9,9 @@
 package fleet
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -25,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
 	"hangar.example/hangar.git/tests/harness/netns"
@@ -50,6 +49,8 @@ type Member struct {
 	K2V string
 	// Ops is the URL of health; NATS has none.
 	Ops string
+	// Host is nil on the loopback interface.
+	Host *netns.Host
 }
 
 // Options shape a fleet.
@@ -84,7 +85,6 @@ type member struct {
 	bin   string
 	args  []string
 	env   []string
-	start func(*exec.Cmd) error
 	clock string
 	disk  string // its own file system, if any
 	p     *harness.Process
@@ -169,7 +169,7 @@ func (f *Fleet) Start(name string) error {
 	}
 	cmd := exec.Command(m.bin, m.args...)
 	cmd.Env = append(slices.Clone(m.env), "PATH="+os.Getenv("PATH"))
-	if m.p, err = harness.Launch(cmd, m.start); err != nil {
+	if m.p, err = harness.Launch(cmd, starter(m.Host)); err != nil {
 		return fmt.Errorf("start %s: %w", name, err)
 	}
 	return nil
@@ -291,38 +291,25 @@ func (f *Fleet) AwaitHealthy(ctx context.Context, name string) error {
 	if err != nil || m.Ops == "" {
 		return err // whoever needs NATS waits for it
 	}
-	tick := time.NewTicker(30 * time.Millisecond) // polls another process
-	defer tick.Stop()
-	said := errors.New("nobody had time to ask")
-	for {
-		err := f.healthy(ctx, m)
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() == nil {
-			said = err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("%s does not serve: %w", name, said)
-		}
+
+	err = require.Poll(ctx, func() error {
+		return harness.CheckStatus(ctx, f.Client(m.Zone), m.Ops+"/health", http.StatusOK)
+	}, require.Every(30*time.Millisecond))
+	if err != nil {
+		return fmt.Errorf("%s does not serve: %w", name, err)
 	}
+	return nil
 }
 
-func (f *Fleet) healthy(ctx context.Context, m *member) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.Ops+"/health", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := f.Client(m.Zone).Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		why, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // its status says enough
-		return fmt.Errorf("its health is %s: %s", resp.Status, bytes.TrimSpace(why))
+// Process returns the newest process of a member, or nil if Kill has ended it. See harness.Launch for
+// the methods that may be used.
+func (f *Fleet) Process(name string) *harness.Process {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, m := range f.members {
+		if m.Name == name {
+			return m.p
+		}
 	}
 	return nil
 }

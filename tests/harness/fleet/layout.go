@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -100,10 +101,11 @@ func (a Layouts) Get(ctx context.Context) (l Layout, err error) {
 // it is repeated until it is known to have happened or ctx ends: an answer may
 // be lost with the admin process.
 func (a Layouts) Apply(ctx context.Context, roles []Role) error {
-	before, err := a.Get(ctx)
-	for err != nil && wait(ctx) {
+	var before Layout
+	err := require.Poll(ctx, func() (err error) {
 		before, err = a.Get(ctx)
-	}
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -112,8 +114,8 @@ func (a Layouts) Apply(ctx context.Context, roles []Role) error {
 			roles[i].Tags = []string{}
 		}
 	}
-	for {
-		err = a.call(ctx, http.MethodPost, "UpdateClusterLayout", map[string]any{"roles": roles}, nil)
+	return require.Poll(ctx, func() error {
+		err := a.call(ctx, http.MethodPost, "UpdateClusterLayout", map[string]any{"roles": roles}, nil)
 		if err == nil {
 			err = a.call(ctx, http.MethodPost, "ApplyClusterLayout", map[string]any{"version": before.Version + 1}, nil)
 		}
@@ -123,10 +125,8 @@ func (a Layouts) Apply(ctx context.Context, roles []Role) error {
 		if now, lerr := a.Get(ctx); lerr == nil && now.Version > before.Version {
 			return nil // an answer was lost; what it would have said is this
 		}
-		if !wait(ctx) {
-			return fmt.Errorf("change the layout: %w", err)
-		}
-	}
+		return fmt.Errorf("change the layout: %w", err)
+	}, require.Every(200*time.Millisecond))
 }
 
 // Split stages that there are to be 4,096 partitions.
@@ -167,7 +167,7 @@ func (a Layouts) Skip(ctx context.Context) error {
 // ends: ErrChanging if that is all.
 func (a Layouts) AwaitStable(ctx context.Context) error {
 	var last Layout
-	for {
+	return require.Poll(ctx, func() error {
 		l, err := a.Get(ctx)
 		if err == nil && !l.Changing() {
 			return nil
@@ -175,31 +175,18 @@ func (a Layouts) AwaitStable(ctx context.Context) error {
 		if err == nil {
 			last = l
 		}
-		if !wait(ctx) {
-			return errors.Join(fmt.Errorf("%w: %s", ErrChanging, last.Change), err)
-		}
-	}
+		return errors.Join(fmt.Errorf("%w: %s", ErrChanging, last.Change), err)
+	})
 }
 
 // ErrChanging says that a change of the layout has not ended in time.
 var ErrChanging = errors.New("the layout still changes")
 
-// wait pauses between two looks at another process, and reports whether ctx
-// goes on.
-func wait(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(200 * time.Millisecond):
-		return true
-	}
-}
-
 // Found gives a new cluster its first layout over the nodes that hold data,
 // once as many as said have reported, and makes the test key and bucket.
 func (a Layouts) Found(ctx context.Context, storageNodes int) error {
 	var roles []Role
-	for {
+	err := require.Poll(ctx, func() error {
 		nodes, err := a.Nodes(ctx)
 		roles = roles[:0]
 		for _, n := range nodes {
@@ -207,12 +194,10 @@ func (a Layouts) Found(ctx context.Context, storageNodes int) error {
 				roles = append(roles, Role{ID: n.ID, Zone: n.Zone, Capacity: Capacity})
 			}
 		}
-		if err == nil && len(roles) >= storageNodes {
-			break
-		}
-		if !wait(ctx) {
-			return errors.Join(fmt.Errorf("%d of %d storage nodes have reported", len(roles), storageNodes), err)
-		}
+		return errors.Join(require.That(len(roles) >= storageNodes, "%d of %d storage nodes have reported", len(roles), storageNodes), err)
+	})
+	if err != nil {
+		return err
 	}
 	if err := a.Apply(ctx, roles); err != nil {
 		return err

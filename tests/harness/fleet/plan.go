@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -45,8 +46,8 @@ func (f *Fleet) Brokers(zones ...string) error {
 	}
 	for i, zone := range zones {
 		m := &member{
-			Member: Member{Name: brokerName(i), Service: NATS, Zone: zone, Dir: filepath.Join(f.o.Dir, brokerName(i))},
-			bin:    filepath.Join(f.o.Bin, "hangar"), start: starter(hosts[i]), env: []string{"HANGAR_OPS_ADDR="},
+			Member: Member{Name: brokerName(i), Service: NATS, Zone: zone, Host: hosts[i], Dir: filepath.Join(f.o.Dir, brokerName(i))},
+			bin:    filepath.Join(f.o.Bin, "hangar"), env: []string{"HANGAR_OPS_ADDR="},
 		}
 		m.args = []string{"nats", "--data", m.Dir, "--listen", f.brokers[i].client}
 		var others []string
@@ -59,6 +60,7 @@ func (f *Fleet) Brokers(zones ...string) error {
 			m.env = append(m.env, "HANGAR_NATS_NAME="+m.Name, "HANGAR_NATS_CLUSTER_LISTEN="+f.brokers[i].routes,
 				"HANGAR_NATS_ROUTES="+strings.Join(others, ","), "HANGAR_NATS_CLUSTER_SECRET="+harness.AdminToken)
 		}
+		m.env = slices.Concat(m.env, f.o.Env[NATS], f.o.Env[m.Name])
 		f.mu.Lock()
 		f.members = append(f.members, m)
 		f.mu.Unlock()
@@ -133,7 +135,7 @@ func (f *Fleet) plan(name, service, zone string) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &member{Member: Member{Name: name, Service: service, Zone: zone}, bin: filepath.Join(f.o.Bin, service), start: starter(h)}
+	m := &member{Member: Member{Name: name, Service: service, Zone: zone, Host: h}, bin: filepath.Join(f.o.Bin, service)}
 	ops, err := address(h, opsPort)
 	if err != nil {
 		return nil, err

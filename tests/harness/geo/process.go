@@ -2,136 +2,59 @@ package geo
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os/exec"
+	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/runtime/child"
 	"hangar.example/hangar.git/tests/harness"
-	"hangar.example/hangar.git/tests/harness/netns"
+	"hangar.example/hangar.git/tests/harness/fleet"
 )
 
-// Process is one process of a cluster. Its methods are not safe for concurrent
-// use on the same process.
+// Process is one process of a cluster.
 type Process struct {
-	Name    string
-	Service string
-	Zone    int // counted from 1
-	Host    *netns.Host
-
-	c     *Cluster
-	bin   string
-	args  []string
-	env   []string
-	clock string
-	run   *harness.Process // nil before the first start
+	fleet.Member
+	c *Cluster
 }
 
-// Start starts the process, on the data it had, with env added to its
-// environment from now on. It does not wait until it serves: see AwaitHealthy.
-func (p *Process) Start(env ...string) {
+// Start restarts a killed process on its data, and does not wait until it serves.
+func (p *Process) Start() { require.NoError(p.c.t, p.c.fleet.Start(p.Name)) }
+
+// Kill ends the process as kill -9 does, and waits for its exit.
+func (p *Process) Kill() { require.NoError(p.c.t, p.c.fleet.Kill(p.Name)) }
+
+// Pause freezes the process like a suspended virtual machine. Its connections stay open.
+func (p *Process) Pause() { require.NoError(p.c.t, p.c.fleet.Signal(p.Name, child.Pause)) }
+
+// Resume continues a paused process.
+func (p *Process) Resume() { require.NoError(p.c.t, p.c.fleet.Signal(p.Name, child.Resume)) }
+
+// PID returns the id of a running process.
+func (p *Process) PID() int { return p.c.fleet.Process(p.Name).PID() }
+
+// Output returns the output of a running process since its start.
+func (p *Process) Output() string { return p.c.fleet.Process(p.Name).Output() }
+
+// SetClock shifts the wall clock of the process, also for later starts.
+func (p *Process) SetClock(offset time.Duration) {
 	p.c.t.Helper()
-	if p.Running() {
-		p.c.t.Fatalf("%s runs already", p.Name)
+	if !p.c.options.Clocks {
+		p.c.t.Fatal("SetClock needs Options.Clocks")
 	}
-	p.env = append(p.env, env...)
-	cmd := exec.Command(harness.Bin(p.c.t, p.bin), p.args...)
-	cmd.Env = append(harness.Environ(), p.env...)
-	p.run = harness.RunWith(p.c.t, p.Name, cmd, p.Host.Start)
+	require.NoError(p.c.t, p.c.fleet.SetClock(p.Name, offset))
 }
 
-// Running reports whether the process was started and has not ended; a paused
-// one is running.
-func (p *Process) Running() bool {
-	if p.run == nil {
-		return false
-	}
-	select {
-	case <-p.run.Done():
-		return false
-	default:
-		return true
-	}
-}
-
-// PID of the newest start.
-func (p *Process) PID() int { return p.run.PID() }
-
-// Kill ends the process as kill -9 does, and waits for its end.
-func (p *Process) Kill() {
-	if p.run != nil {
-		p.run.Kill()
-	}
-}
-
-// Stop asks the process to end and waits for it.
-func (p *Process) Stop() { p.run.Stop() }
-
-// Restart is Kill, Start and AwaitHealthy.
-func (p *Process) Restart(env ...string) {
-	p.c.t.Helper()
-	p.Kill()
-	p.Start(env...)
-	p.AwaitHealthy()
-}
-
-// Pause stops the process in its tracks, as a long collection of garbage or a
-// suspended virtual machine does; its connections stay open.
-func (p *Process) Pause() { p.run.Signal(child.Pause) }
-
-// Resume lets a paused process go on.
-func (p *Process) Resume() { p.run.Signal(child.Resume) }
-
-// Output is what the process has printed since its newest start.
-func (p *Process) Output() string { return p.run.Output() }
-
-// Endpoint is the URL of the S3 API of a gateway, of the Admin API of an
-// admin, and of health and metrics of the others.
-func (p *Process) Endpoint() string {
-	switch p.Service {
-	case "gateway":
-		return "http://" + p.Host.AddrPort(s3Port)
-	case "admin":
-		return "http://" + p.Host.AddrPort(adminPort)
-	default:
-		return p.Ops()
-	}
-}
-
-// K2V is the URL of the K2V API of a gateway.
-func (p *Process) K2V() string { return "http://" + p.Host.AddrPort(k2vPort) }
-
-// Ops is the URL of /health and /metrics.
-func (p *Process) Ops() string { return "http://" + p.Host.AddrPort(opsPort) }
-
-// AwaitHealthy waits until the process says that it serves. It asks from zone
-// 1, so what lies between must not be cut.
+// AwaitHealthy waits until the process is healthy. It must be reachable from zone 1.
 func (p *Process) AwaitHealthy() {
 	p.c.t.Helper()
-	p.c.await(p.Name+" does not serve", func(ctx context.Context) error {
-		if !p.Running() {
-			p.c.t.Fatalf("%s ended before it served:\n%s", p.Name, p.Output())
-		}
-		return p.healthy(ctx)
-	})
-}
+	ctx, cancel := context.WithTimeout(p.c.t.Context(), startTimeout)
+	defer cancel()
 
-// healthy asks once.
-func (p *Process) healthy(ctx context.Context) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.Ops()+"/health", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := p.c.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
-	if resp.StatusCode != http.StatusOK {
-		err = errors.Join(fmt.Errorf("%s: %s", resp.Status, b), err)
-	}
-	return err
+	require.Eventually(p.c.t, p.Name+" is healthy", func() error {
+		if p.c.fleet.Process(p.Name).Exited() {
+			return require.Permanent(fmt.Errorf("it has exited:\n%s", p.Output()))
+		}
+		return harness.CheckStatus(ctx, p.c.fleet.Client(p.c.Zone(1)), "http://"+p.Host.AddrPort(opsPort)+"/health", http.StatusOK)
+	}, require.During(ctx))
 }

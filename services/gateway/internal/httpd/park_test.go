@@ -134,7 +134,7 @@ func TestConnectionWaitsOften(t *testing.T) {
 		resp.Body.Close()
 	}
 	// fasthttp says last of all that it has let go of a connection.
-	open := s.conns.list()
+	var open []net.Conn
 	require.Eventually(t, "one open connection, and none parked", func() error {
 		open = s.conns.list()
 		return require.That(len(open) == 1 && s.Parked() == 0, "%d are open and %d parked", len(open), s.Parked())

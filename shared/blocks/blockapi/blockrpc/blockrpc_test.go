@@ -409,9 +409,8 @@ func TestReleaseReachesAllNodes(t *testing.T) {
 				want[i] = blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: o.Manifest}
 			}
 			c.Release(t.Context(), want...)
-			deadline := time.Now().Add(10 * time.Second)
 			for _, n := range c.nodes {
-				require.Until(t, "every node receives the hint", func() bool { return len(n.Released()) >= len(want) }, require.Within(time.Until(deadline)))
+				require.Until(t, "every node receives the hint", func() bool { return len(n.Released()) >= len(want) }, require.Within(10*time.Second))
 				for _, r := range n.Released() { // messages come in any order
 					if !slices.Contains(want, r) {
 						t.Fatalf("got %+v", r)
