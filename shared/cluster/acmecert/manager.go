@@ -101,8 +101,8 @@ func (m *Manager) Run(ctx context.Context) error {
 func (m *Manager) refresh(ctx context.Context, d *domain) time.Duration {
 	// Allow a stale read, so that a partitioned site still gets its certificate. A certificate order
 	// rereads the row from a quorum.
-	stale, _ := metaapi.WithStale(ctx)
-	r, err := m.read(stale, d.name)
+	stale := metaapi.Scope{Admission: metaapi.Internal, Stale: new(metaapi.Stale)}
+	r, err := m.read(ctx, stale, d.name)
 	if err == nil {
 		m.install(d, r)
 	}

@@ -315,7 +315,7 @@ func TestRootKeyProtectsTheRecords(t *testing.T) {
 		t.Error("the creation of the keyring replaced the certificate")
 	}
 	for _, name := range []string{"", testDomain} {
-		r, err := m.read(t.Context(), name)
+		r, err := m.read(t.Context(), quorumScope, name)
 		require.NoError(t, err)
 		key := r.AccountKey
 		if name != "" {

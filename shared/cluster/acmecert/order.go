@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/crypto/acme"
-
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 const (
@@ -152,7 +150,7 @@ func (o *order) run(ctx context.Context, pending *pendingOrder) (pair *keyPair, 
 
 // register sets o.client to a client for the cluster's account, which the first order creates.
 func (o *order) register(ctx context.Context, client *http.Client) error {
-	account, err := o.m.read(metaapi.WithQuorum(ctx), "")
+	account, err := o.m.read(ctx, quorumScope, "")
 	if err == nil && account.AccountKey == nil {
 		account, err = o.m.update(ctx, "", func(r *record) (err error) {
 			if r.AccountKey == nil {

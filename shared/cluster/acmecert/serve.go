@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/wire/connlimit"
 )
 
@@ -99,7 +98,7 @@ func (m *Manager) challenge(ctx context.Context, name string) (*challenge, error
 		return d.challenge, nil
 	}
 	d.challengeRead = time.Now()
-	r, err := m.read(metaapi.WithQuorum(context.WithoutCancel(ctx)), d.name)
+	r, err := m.read(context.WithoutCancel(ctx), quorumScope, d.name)
 	d.challenge = r.Challenge
 	return d.challenge, err
 }

@@ -54,6 +54,9 @@ type head struct {
 // rowTimeout bounds one read or write of a row.
 const rowTimeout = 10 * time.Second
 
+// quorumScope is for operations that must see the latest record.
+var quorumScope = metaapi.Scope{Admission: metaapi.Internal, Quorum: true}
+
 var rowsBucket = metaapi.LogBucket("certificates")
 
 func (m *Manager) rowKey(domain string) metaapi.RowKey {
@@ -64,13 +67,13 @@ func (m *Manager) rowKey(domain string) metaapi.RowKey {
 func (m *Manager) associatedData(domain string) string { return "certificate " + m.rowKey(domain).Key }
 
 // read returns the record of a domain, the zero record if it has none.
-func (m *Manager) read(ctx context.Context, domain string) (record, error) {
+func (m *Manager) read(ctx context.Context, scope metaapi.Scope, domain string) (record, error) {
 	if err := m.o.Supported(); err != nil {
 		return record{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, rowTimeout)
 	defer cancel()
-	row, err := m.o.Rows.Get(ctx, m.rowKey(domain))
+	row, err := scope.Bind(m.o.Rows).Get(ctx, m.rowKey(domain))
 	if err != nil {
 		return record{}, err
 	}
@@ -80,9 +83,9 @@ func (m *Manager) read(ctx context.Context, domain string) (record, error) {
 // update applies the callback to the record of a domain atomically, and returns the new record. The
 // callback may run more than once.
 func (m *Manager) update(ctx context.Context, domain string, change func(*record) error) (r record, err error) {
-	ctx, cancel := context.WithTimeout(metaapi.WithQuorum(ctx), rowTimeout)
+	ctx, cancel := context.WithTimeout(ctx, rowTimeout)
 	defer cancel()
-	_, err = m.o.Rows.Update(ctx, m.rowKey(domain), func(row metaapi.Row) (v *metaapi.Value, err error) {
+	_, err = quorumScope.Bind(m.o.Rows).Update(ctx, m.rowKey(domain), func(row metaapi.Row) (v *metaapi.Value, err error) {
 		if r, err = m.decode(domain, row.Value); err != nil {
 			return nil, err
 		}

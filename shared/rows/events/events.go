@@ -112,9 +112,14 @@ type subscription struct {
 	reader, form string
 }
 
-// Tell returns a Teller for an object, or nil if no notification rule matches the key or all
-// matching targets have a full outbox. If m is nil, no outbox counts as full.
+// Tell is like TellOn, with the occasion that On attached to ctx.
 func Tell(ctx context.Context, m *outbox.Meter, rules setting.Notifications, at versions.Location, now func() time.Time) *Teller {
+	return TellOn(ctx, occasion(ctx), m, rules, at, now)
+}
+
+// TellOn returns a Teller for an object, or nil if no notification rule matches the key or all
+// matching targets have a full outbox. If m is nil, no outbox counts as full. The occasion may be nil.
+func TellOn(ctx context.Context, on *Occasion, m *outbox.Meter, rules setting.Notifications, at versions.Location, now func() time.Time) *Teller {
 	var subscriptions []subscription
 	for i := range rules {
 		if !rules[i].About(at.Key) {
@@ -129,7 +134,7 @@ func Tell(ctx context.Context, m *outbox.Meter, rules setting.Notifications, at 
 		return nil
 	}
 	return &Teller{
-		subscriptions: subscriptions, key: at.Key, now: now, on: occasion(ctx), common: Several(rules) && m.HasCommon(ctx, at.Bucket),
+		subscriptions: subscriptions, key: at.Key, now: now, on: cmp.Or(on, &Occasion{}), common: Several(rules) && m.HasCommon(ctx, at.Bucket),
 		minio: slices.ContainsFunc(subscriptions, func(h subscription) bool { return h.form == setting.MinIO }),
 	}
 }
@@ -141,16 +146,19 @@ func Several(rules setting.Notifications) bool {
 }
 
 func occasion(ctx context.Context) *Occasion {
-	if on, _ := ctx.Value(occasionKey{}).(*Occasion); on != nil {
-		return on
-	}
-	return &Occasion{}
+	on, _ := ctx.Value(occasionKey{}).(*Occasion)
+	return on
 }
 
-// Watch returns a Teller that only collects events for Teller.Seen, and writes nothing to an
-// outbox.
+// Watch is like WatchOn, with the occasion that On attached to ctx.
 func Watch(ctx context.Context, at versions.Location, now func() time.Time) *Teller {
-	return &Teller{key: at.Key, now: now, on: occasion(ctx), minio: true}
+	return WatchOn(occasion(ctx), at, now)
+}
+
+// WatchOn returns a Teller that only collects events for Teller.Seen, and writes nothing to an
+// outbox. The occasion may be nil.
+func WatchOn(on *Occasion, at versions.Location, now func() time.Time) *Teller {
+	return &Teller{key: at.Key, now: now, on: cmp.Or(on, &Occasion{}), minio: true}
 }
 
 // Seen returns the events of a committed write, for Place.TellWatcher. The argument is the
@@ -181,7 +189,15 @@ func (t *Teller) Context(ctx context.Context) context.Context {
 	if t == nil {
 		return ctx
 	}
-	return metaapi.WithNotes(ctx, func(*metaapi.Value) []register.Note { return t.notes() })
+	return metaapi.WithNotes(ctx, t.Notes())
+}
+
+// Notes returns the outbox records for the metaapi.Scope of the write, or nil if t is nil.
+func (t *Teller) Notes() metaapi.Notes {
+	if t == nil {
+		return nil
+	}
+	return func(*metaapi.Value) []register.Note { return t.notes() }
 }
 
 // Replaces records the event of a write that unconditionally replaces the object's row with the
@@ -296,7 +312,7 @@ func (t *Teller) Leave(ctx context.Context, rows metaapi.Rows, key metaapi.RowKe
 	if t == nil {
 		return nil
 	}
-	ctx = metaapi.WithAdmission(ctx, nil) // the object write has already passed the permission check
+	rows = metaapi.Scope{Admission: metaapi.Internal}.Bind(rows) // the object write has already passed the permission check
 	t.common = false
 	for _, n := range t.notes() {
 		at, value := metaapi.NoteRow(key, tag, n)

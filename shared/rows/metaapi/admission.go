@@ -18,7 +18,7 @@ type Admission interface {
 type admissionKey struct{}
 
 // WithAdmission returns a context for operations that a may refuse. With nil
-// they are the cluster's own work, which nobody refuses.
+// they are the cluster's own work, which nobody refuses. New code uses a Scope.
 func WithAdmission(ctx context.Context, a Admission) context.Context {
 	return context.WithValue(ctx, admissionKey{}, a)
 }

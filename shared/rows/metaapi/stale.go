@@ -65,4 +65,4 @@ func WithQuorum(ctx context.Context) context.Context {
 }
 
 // NeedsQuorum reports whether ctx comes from WithQuorum.
-func NeedsQuorum(ctx context.Context) bool { return ctx.Value(quorumKey{}) != nil }
+func NeedsQuorum(ctx context.Context) bool { return ctx.Value(quorumKey{}) == true }

@@ -84,12 +84,17 @@ type Teller struct {
 	value  *metaapi.Value
 }
 
-// Tell returns a Teller for an object, given the ids of its replication targets. If m is nil, no
-// outbox counts as full.
+// Tell is like TellFrom, with the origin that WithOrigin attached to ctx.
 func Tell(ctx context.Context, m *outbox.Meter, targets []string, at versions.Location, now func() time.Time) Teller {
+	return TellFrom(ctx, originOf(ctx), m, targets, at, now)
+}
+
+// TellFrom returns a Teller for an object, given the ids of its replication targets. If m is nil, no
+// outbox counts as full. origin is the bucket from which the write is replicated, if any.
+func TellFrom(ctx context.Context, origin Identity, m *outbox.Meter, targets []string, at versions.Location, now func() time.Time) Teller {
 	t := Teller{at: at, now: now, targetIDs: targets}
 	if len(targets) > 0 {
-		t.origin = originOf(ctx)
+		t.origin = origin
 	}
 	for _, id := range targets {
 		if reader := waitingReader(id); !m.Full(ctx, at.Bucket, reader) {
@@ -105,13 +110,21 @@ func (t *Teller) Context(ctx context.Context) context.Context {
 	if len(t.readers) == 0 {
 		return ctx
 	}
-	others := metaapi.NotesOf(ctx)
-	return metaapi.WithNotes(ctx, func(now *metaapi.Value) []register.Note {
+	return metaapi.WithNotes(ctx, t.Notes(metaapi.NotesOf(ctx)))
+}
+
+// Notes returns the outbox records for the metaapi.Scope of the write: the given ones, which may be
+// nil, and those for the replication targets.
+func (t *Teller) Notes(others metaapi.Notes) metaapi.Notes {
+	if len(t.readers) == 0 {
+		return others
+	}
+	return func(now *metaapi.Value) []register.Note {
 		if others == nil {
 			return t.notes()
 		}
 		return append(others(now), t.notes()...)
-	})
+	}
 }
 
 // Replaces records that the write replaces the object's whole row with the given value. A nil value
@@ -138,9 +151,11 @@ func (t *Teller) Late(ctx context.Context, rows metaapi.Rows, targets []string, 
 			late.readers = append(late.readers, waitingReader(id))
 		}
 	}
+
+	rows = metaapi.Scope{Admission: metaapi.Internal}.Bind(rows) // the object write has already passed the permission check
 	for _, n := range late.notes() {
 		key, value := metaapi.NoteRow(record.ObjectKey(t.at.Bucket, t.at.Key), tag, n)
-		if _, err := rows.Put(metaapi.WithAdmission(ctx, nil), key, value); err != nil { // the object write has already passed the permission check
+		if _, err := rows.Put(ctx, key, value); err != nil {
 			return fault.New(fault.Indeterminate, "the object was written, but not queued for replication: %v", err)
 		}
 	}

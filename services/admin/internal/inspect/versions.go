@@ -130,9 +130,12 @@ func (o *Objects) undelete(ctx context.Context, at versions.Location) (bool, err
 	if b != nil {
 		rules = b.Notifications
 	}
-	teller := events.Tell(events.On(ctx, &events.Occasion{Restored: true}), nil, rules, at, o.Now)
-	copies := replication.Tell(ctx, nil, b.RemotesOf(at.Key), at, o.Now)
-	out, err := o.versions().Update(copies.Context(teller.Context(ctx)), at, copies.Deciding(teller.Deciding(func(c *versions.Change) error {
+	teller := events.TellOn(ctx, &events.Occasion{Restored: true}, nil, rules, at, o.Now)
+	copies := replication.TellFrom(ctx, "", nil, b.RemotesOf(at.Key), at, o.Now)
+
+	store := o.versions()
+	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(teller.Notes())}.Bind(store.Rows)
+	out, err := store.Update(ctx, at, copies.Deciding(teller.Deciding(func(c *versions.Change) error {
 		if c.Latest() == nil || !c.Latest().Marker {
 			return errNotDeleted
 		}

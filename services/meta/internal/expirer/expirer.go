@@ -356,10 +356,13 @@ var errChanged = fault.New(fault.Precondition, "the object has changed")
 // of deleted versions for release.
 func (e *Expirer) change(ctx context.Context, b *catalog.Bucket, row *table.LiveRow, how func(*versions.Change) error) error {
 	at := versions.Location{Bucket: row.Key.Bucket, Key: row.Key.Key}
-	notifier := events.Tell(events.On(ctx, &events.Occasion{Expired: true}), e.Meter, b.Notifications, at, e.Versions.Now)
-	copies := replication.Tell(ctx, e.Meter, b.RemotesOf(at.Key), at, e.Versions.Now)
+	notifier := events.TellOn(ctx, &events.Occasion{Expired: true}, e.Meter, b.Notifications, at, e.Versions.Now)
+	copies := replication.TellFrom(ctx, "", e.Meter, b.RemotesOf(at.Key), at, e.Versions.Now)
 	copies.KeepsRemoved = true // replication targets apply their own lifecycle rules
-	out, err := e.Versions.Update(copies.Context(notifier.Context(ctx)), at, copies.Deciding(notifier.Deciding(func(c *versions.Change) error {
+
+	store := e.Versions
+	store.Rows = metaapi.Scope{Admission: metaapi.Internal, Notes: copies.Notes(notifier.Notes())}.Bind(store.Rows)
+	out, err := store.Update(ctx, at, copies.Deciding(notifier.Deciding(func(c *versions.Change) error {
 		if c.Row.Value == nil || !bytes.Equal(c.Row.Value.Head, row.Head) {
 			return errChanged
 		}
