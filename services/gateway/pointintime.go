@@ -5,9 +5,11 @@ import (
 	"net/http"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/forward"
+	"hangar.example/hangar.git/shared/rows/events"
 )
 
 // pointInTimeEdge rewinds and clones buckets for admin processes, and passes other requests on.
@@ -36,5 +38,8 @@ func (g *Gateway) pointInTime(ctx context.Context, r pointintime.Request) (point
 	if b == nil {
 		return pointintime.Page{}, catalog.NoSuchBucket(r.Bucket.String())
 	}
-	return g.store.Load().PointInTime(ctx, r, b.HistoryStart)
+
+	by := objects.Internal()
+	by.Occasion = &events.Occasion{Event: events.Copy}
+	return g.store.Load().Session(by).PointInTime(ctx, r, b.HistoryStart)
 }

@@ -7,6 +7,7 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/replicator"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
 
@@ -17,8 +18,8 @@ func (g *Gateway) newReplicator() *replicator.Replicator {
 	})
 }
 
-func (g *Gateway) replicationStatus(ctx context.Context, b *catalog.Bucket, r *catalog.Remote) (replication.Status, error) {
-	return replication.Route{Rows: g.deps.Rows, Bucket: b.ID, Target: r.ID}.Status(ctx, r.Round)
+func (g *Gateway) replicationStatus(ctx context.Context, scope metaapi.Scope, b *catalog.Bucket, r *catalog.Remote) (replication.Status, error) {
+	return replication.Route{Rows: scope.Bind(g.deps.Rows), Bucket: b.ID, Target: r.ID}.Status(ctx, r.Round)
 }
 
 // replicationMetrics exports this process's bucket replication counters for each target.

@@ -6,12 +6,14 @@ import (
 	"slices"
 
 	"hangar.example/hangar.git/services/gateway/internal/items"
+	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/services/gateway/internal/reencrypt"
 	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 )
 
@@ -75,7 +77,7 @@ func (g *Gateway) SealBacklog(group *lifecycle.Group, self object.NodeID) (progr
 		values = items.New(g.deps.Rows, nil, items.Config{MayWrite: g.mayWrite, Seals: g.seals})
 	}
 	w := reencrypt.New(reencrypt.Options{
-		Self: self, View: g.deps.View, Rows: g.deps.Rows, Objects: g.store.Load(), Items: values,
+		Self: self, View: g.deps.View, Rows: g.deps.Rows, Objects: g.store.Load().Session(objects.Internal()), Items: values.Session(metaapi.Scope{Admission: metaapi.Internal}),
 		Status: g.workers.reencryption, Log: g.deps.Telemetry.Logger,
 	})
 	g.workers.reencryption.Go(group, w.Run)

@@ -43,7 +43,7 @@ type Pipeline struct {
 	log     *slog.Logger
 	buffers *buffers // memory of writers
 	reads   *tokens  // memory of readers
-	active  activeReads
+	active  *activeReads
 }
 
 // New returns a Pipeline that writes blocks to the given block store, and manifests and claims (see
@@ -53,8 +53,16 @@ func New(rows metaapi.Rows, blocks blockapi.Store, log *slog.Logger, cfg Config)
 		cfg: cfg, rows: rows, blocks: blocks, log: log,
 		buffers: newBuffers(blocks, cfg.WriteMemory, cfg.BlockBytes),
 		reads:   newTokens(cfg.ReadMemory, cfg.BlockBytes),
-		active:  activeReads{reads: map[*activeRead]bool{}},
+		active:  &activeReads{reads: map[*activeRead]bool{}},
 	}
+}
+
+// WithRows returns a Pipeline that shares the memory budgets of p, and uses the given rows for
+// manifests and claims.
+func (p *Pipeline) WithRows(rows metaapi.Rows) Pipeline {
+	view := *p
+	view.rows = rows
+	return view
 }
 
 // InUse returns the number of blocks that writers and readers hold in the shared memory budgets.

@@ -123,7 +123,8 @@ type store struct {
 
 func newStore() *store { return &store{sizes: map[string]int64{}, began: time.Now(), take: discard} }
 
-var _ objects.Store = (*store)(nil)
+// For implements objects.Provider. All callers share the store.
+func (s *store) For(objects.Caller) objects.Store { return s }
 
 var errAbsent = fault.Wrap(fault.NotFound, objects.ErrNoSuchKey, "the floor never saw this key")
 

@@ -35,7 +35,7 @@ type insertion struct {
 }
 
 // Insert writes one value. Many writers of one item share one change of its row.
-func (s *Service) Insert(ctx context.Context, w Write) error {
+func (s *Session) Insert(ctx context.Context, w Write) error {
 	if err := w.check(); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (s *Service) Insert(ctx context.Context, w Write) error {
 		return err
 	}
 	defer leave()
-	in := &insertion{write: w, by: metaapi.AdmissionOf(ctx), lead: make(chan struct{}), done: make(chan struct{})}
+	in := &insertion{write: w, by: s.rows.Scope().Admission, lead: make(chan struct{}), done: make(chan struct{})}
 	if s.combine.join(in) {
 		s.lead(ctx, in.write.Name)
 		return in.err
@@ -129,7 +129,7 @@ func (c *combiner) withdraw(in *insertion) bool {
 }
 
 // lead writes what waits, the leader's own included, and hands on.
-func (s *Service) lead(ctx context.Context, n Name) {
+func (s *Session) lead(ctx context.Context, n Name) {
 	batch := s.combine.take(n)
 	defer s.combine.hand(n)
 	s.write(ctx, n, batch)
@@ -139,20 +139,17 @@ func (s *Service) lead(ctx context.Context, n Name) {
 }
 
 // write writes a batch and notes what became of each.
-func (s *Service) write(ctx context.Context, n Name, batch []*insertion) {
+func (s *Session) write(ctx context.Context, n Name, batch []*insertion) {
 	// It is no longer one client's alone, and its fate is worth waiting for.
 	ctx = context.WithoutCancel(ctx) // the table ends a write whose replicas are silent
 	writes, errs, by := make([]*Write, len(batch)), make([]error, len(batch)), make(admissions, 0, len(batch))
 	for i, in := range batch {
 		writes[i] = &in.write
-		if in.by != nil {
-			by = append(by, in.by)
-		}
+		by = append(by, in.by)
 	}
-	if len(by) > 0 {
-		ctx = metaapi.WithAdmission(ctx, by)
-	}
-	_, err := s.rows.Update(ctx, n.row(), s.update(writes, errs))
+	scope := s.rows.Scope()
+	scope.Admission = by
+	_, err := scope.Bind(s.unscoped).Update(ctx, n.row(), s.update(writes, errs))
 	if happened(err) {
 		s.hub.Publish(ctx, n.Bucket, n.Partition, n.Sort)
 	}
@@ -175,12 +172,12 @@ type admissions []metaapi.Admission
 
 // Current implements metaapi.Admission.
 func (a admissions) Current(ctx context.Context, atLeast uint64) (newest uint64, err error) {
-	for i, one := range a {
+	for _, one := range a {
 		rev, err := one.Current(ctx, atLeast)
 		if err != nil {
 			return 0, err
 		}
-		if i == 0 || rev < newest {
+		if rev != 0 && (newest == 0 || rev < newest) { // 0 would exempt the other writes from the check
 			newest = rev
 		}
 	}

@@ -142,20 +142,20 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Service is K2V's use cases. Safe for concurrent use.
+// Service holds the state that the sessions of K2V share. Safe for concurrent use.
 //
 // Errors of writes: Indeterminate, it may have happened and may be repeated at
 // will; Unavailable, Overloaded, StorageFull, nothing happened; Invalid, see the
 // limits.
 type Service struct {
-	rows    metaapi.ItemRows
-	hub     *changes.Hub
-	cfg     Config
-	writes  *turnstile.Turnstile
-	memory  *fairshare.Pool
-	bodies  *fairshare.Pool // large ones
-	answers *fairshare.Pool // large ones
-	combine combiner
+	unscoped metaapi.ItemRows // only for Session
+	hub      *changes.Hub
+	cfg      Config
+	writes   *turnstile.Turnstile
+	memory   *fairshare.Pool
+	bodies   *fairshare.Pool // large ones
+	answers  *fairshare.Pool // large ones
+	combine  combiner
 }
 
 // New makes a service. It starts nothing; hub must run for its polls.
@@ -163,8 +163,19 @@ func New(rows metaapi.ItemRows, hub *changes.Hub, cfg Config) *Service {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	return &Service{rows: rows, hub: hub, cfg: cfg, writes: turnstile.New(), combine: combiner{lines: map[Name]*line{}},
+	return &Service{unscoped: rows, hub: hub, cfg: cfg, writes: turnstile.New(), combine: combiner{lines: map[Name]*line{}},
 		memory: fairshare.PerTenant(memory), bodies: fairshare.PerTenant(bulk), answers: fairshare.PerTenant(bulk)}
+}
+
+// Session has K2V's use cases for one caller. It is safe for concurrent use, and needs no closing.
+type Session struct {
+	*Service
+	rows *metaapi.ScopedItemRows
+}
+
+// Session returns the operations of a caller. Without an Admission in the scope, they all fail.
+func (s *Service) Session(scope metaapi.Scope) *Session {
+	return &Session{Service: s, rows: scope.BindItems(s.unscoped)}
 }
 
 // Quiesce returns once every write has ended that was admitted before: what

@@ -45,9 +45,13 @@ func (s *slow) Update(ctx context.Context, k metaapi.RowKey, u metaapi.Update) (
 	return w, errors.Join(err, s.after)
 }
 
+func newSession(rows metaapi.ItemRows, hub *changes.Hub, cfg Config) *Session {
+	return New(rows, hub, cfg).Session(metaapi.Scope{Admission: metaapi.Internal})
+}
+
 func data(s string) causal.Value { return causal.Value{Data: []byte(s)} }
 
-func read(t *testing.T, s *Service, n Name) (all []string) {
+func read(t *testing.T, s *Session, n Name) (all []string) {
 	t.Helper()
 	item, err := s.Read(t.Context(), n)
 	if err != nil {
@@ -69,12 +73,12 @@ func (p permit) Current(context.Context, uint64) (uint64, error) { return 1, p.e
 // its row, no value is lost, and who may no more takes nobody along.
 func TestConcurrentWritesGoTogether(t *testing.T) {
 	rows := &slow{ItemRows: metatest.NewItems(), gate: make(chan struct{}), begun: make(chan struct{}, 100)}
-	s := New(rows, changes.NewHub(nil), Config{})
+	s := newSession(rows, changes.NewHub(nil), Config{})
 	n := Name{object.NewBucketID(), "pk", "sk"}
 	var running sync.WaitGroup
 	write := func(i int, by metaapi.Admission, want fault.Kind) {
 		running.Go(func() {
-			err := s.Insert(metaapi.WithAdmission(context.Background(), by), Write{Name: n, Value: data(fmt.Sprint(i))})
+			err := s.Session(metaapi.Scope{Admission: by}).Insert(context.Background(), Write{Name: n, Value: data(fmt.Sprint(i))})
 			if want == 0 && err != nil || want != 0 && !fault.Is(err, want) {
 				t.Errorf("write %d: %v", i, err)
 			}
@@ -125,7 +129,7 @@ func TestConcurrentWritesGoTogether(t *testing.T) {
 // nothing, and the line goes on; later it is not known.
 func TestWhoGivesUp(t *testing.T) {
 	rows := &slow{ItemRows: metatest.NewItems(), gate: make(chan struct{}), begun: make(chan struct{}, 100)}
-	s := New(rows, changes.NewHub(nil), Config{})
+	s := newSession(rows, changes.NewHub(nil), Config{})
 	n := Name{object.NewBucketID(), "pk", "sk"}
 	first := make(chan error)
 	go func() { first <- s.Insert(context.Background(), Write{Name: n, Value: data("first")}) }()
@@ -159,7 +163,7 @@ func TestWhoGivesUp(t *testing.T) {
 func TestAnUnknownFateIsTold(t *testing.T) {
 	rows := &slow{ItemRows: metatest.NewItems(), after: fault.New(fault.Indeterminate, "no answer")}
 	hub := changes.NewHub(nil)
-	s := New(rows, hub, Config{})
+	s := newSession(rows, hub, Config{})
 	n := Name{object.NewBucketID(), "pk", "sk"}
 	poll, err := s.PollItem(n, nil)
 	if err != nil {
@@ -181,7 +185,7 @@ func TestAnUnknownFateIsTold(t *testing.T) {
 // TestTokensReachNoFurtherThanTheItem: what a token claims beyond what there is
 // supersedes nothing that is written later.
 func TestTokensReachNoFurtherThanTheItem(t *testing.T) {
-	s := New(metatest.NewItems(), changes.NewHub(nil), Config{})
+	s := newSession(metatest.NewItems(), changes.NewHub(nil), Config{})
 	n := Name{object.NewBucketID(), "pk", "sk"}
 	boast := causal.Context{{Node: 1, Time: causal.MaxTime}, {Node: 77, Time: causal.MaxTime}}
 	for _, v := range []string{"a", "b"} {
@@ -205,7 +209,7 @@ func TestTokensReachNoFurtherThanTheItem(t *testing.T) {
 // deleting of a range stays.
 func TestDeletesTakeWhatTheyRead(t *testing.T) {
 	rows := &between{ItemRows: metatest.NewItems()}
-	s := New(rows, changes.NewHub(nil), Config{})
+	s := newSession(rows, changes.NewHub(nil), Config{})
 	b := object.NewBucketID()
 	n := Name{b, "pk", "sk"}
 	if err := s.Insert(t.Context(), Write{Name: n, Value: data("old")}); err != nil {
@@ -239,7 +243,7 @@ func (b *between) UpdateMany(ctx context.Context, c []metaapi.Change) []metaapi.
 // TestAShutBucket: no write begins after MayWrite said no and Quiesce returned.
 func TestAShutBucket(t *testing.T) {
 	shut := fault.New(fault.Conflict, "shut")
-	s := New(metatest.NewItems(), changes.NewHub(nil), Config{MayWrite: func(object.BucketID) error { return shut }})
+	s := newSession(metatest.NewItems(), changes.NewHub(nil), Config{MayWrite: func(object.BucketID) error { return shut }})
 	n := Name{object.NewBucketID(), "pk", "sk"}
 	if err := s.Quiesce(t.Context()); err != nil {
 		t.Fatal(err)
@@ -289,7 +293,7 @@ func TestABatchSaysHowFarItCame(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rows := &failing{metatest.NewItems(), map[string]error{"1003": c.err}, c.made}
-			s, b := New(rows, changes.NewHub(nil), Config{}), object.NewBucketID()
+			s, b := newSession(rows, changes.NewHub(nil), Config{}), object.NewBucketID()
 			writes := make([]Write, 2100)
 			for i := range writes {
 				writes[i] = Write{Name: Name{b, "pk", fmt.Sprintf("%04d", i)}, Value: data("x")}
@@ -329,7 +333,7 @@ func TestABatchSaysHowFarItCame(t *testing.T) {
 // TestNothingOfADeletionThatIsNotValid: the searches before the wrong one do
 // nothing either.
 func TestNothingOfADeletionThatIsNotValid(t *testing.T) {
-	s, n := New(metatest.NewItems(), changes.NewHub(nil), Config{}), Name{object.NewBucketID(), "pk", "sk"}
+	s, n := newSession(metatest.NewItems(), changes.NewHub(nil), Config{}), Name{object.NewBucketID(), "pk", "sk"}
 	if err := s.Insert(t.Context(), Write{Name: n, Value: data("x")}); err != nil {
 		t.Fatal(err)
 	}
@@ -344,7 +348,7 @@ func TestNothingOfADeletionThatIsNotValid(t *testing.T) {
 // TestNewsAreOnAnAccount: what a poll of a range answers with is held against
 // the memory that all share, and a poll without news holds nothing.
 func TestNewsAreOnAnAccount(t *testing.T) {
-	s := New(metatest.NewItems(), changes.NewHub(nil), Config{})
+	s := newSession(metatest.NewItems(), changes.NewHub(nil), Config{})
 	b := object.NewBucketID()
 	if err := s.Insert(t.Context(), Write{Name: Name{b, "pk", "sk"}, Value: causal.Value{Data: make([]byte, MaxValueBytes)}}); err != nil {
 		t.Fatal(err)
@@ -369,7 +373,7 @@ func TestNewsAreOnAnAccount(t *testing.T) {
 
 // TestReserveMore: who needs more than it has gets all of it, or nothing.
 func TestReserveMore(t *testing.T) {
-	s := New(metatest.NewItems(), changes.NewHub(nil), Config{})
+	s := newSession(metatest.NewItems(), changes.NewHub(nil), Config{})
 	a, b := s.Memory(), s.Memory()
 	for _, m := range []*Memory{a, b} {
 		if err := m.ReserveBody(t.Context(), bulk/4); err != nil {
@@ -392,7 +396,7 @@ func TestSlowClients(t *testing.T) {
 	type reserve = func(*Memory, context.Context, int64) error
 	for _, kinds := range [][2]reserve{{(*Memory).ReserveBody, (*Memory).ReserveAnswer}, {(*Memory).ReserveAnswer, (*Memory).ReserveBody}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := New(metatest.NewItems(), changes.NewHub(nil), Config{})
+			s := newSession(metatest.NewItems(), changes.NewHub(nil), Config{})
 			slow, other := kinds[0], kinds[1]
 			const large = bulk / 6
 			for range 6 {

@@ -24,7 +24,7 @@ type Poll[T any] struct {
 }
 
 // PollItem waits until the item has something that seen has not.
-func (s *Service) PollItem(n Name, seen causal.Context) (*Poll[Item], error) {
+func (s *Session) PollItem(n Name, seen causal.Context) (*Poll[Item], error) {
 	if err := n.check(); err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ type News struct {
 
 // PollRange waits until items of a range have changed since a marker was given
 // out. Without a marker there is always an answer.
-func (s *Service) PollRange(r Range) (*Poll[News], error) {
+func (s *Session) PollRange(r Range) (*Poll[News], error) {
 	if err := checkKey("partition key", r.Partition); err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ const sinceRows = 256
 
 // since reads what changed, as much as there is room for. The mark covers what
 // is returned and nothing else.
-func (s *Service) since(ctx context.Context, m *Memory, r metaapi.SinceRange, none bool) (n News, mark metaapi.Mark, err error) {
+func (s *Session) since(ctx context.Context, m *Memory, r metaapi.SinceRange, none bool) (n News, mark metaapi.Mark, err error) {
 	room := NewRoom()
 	for {
 		page, err := s.rows.Since(ctx, r)

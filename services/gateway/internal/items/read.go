@@ -12,7 +12,7 @@ import (
 )
 
 // Read returns an item. Errors: ErrNoSuchItem.
-func (s *Service) Read(ctx context.Context, n Name) (Item, error) {
+func (s *Session) Read(ctx context.Context, n Name) (Item, error) {
 	if err := n.check(); err != nil {
 		return Item{}, err
 	}
@@ -24,7 +24,7 @@ func (s *Service) Read(ctx context.Context, n Name) (Item, error) {
 }
 
 // get reads an item; nil is one that nobody wrote.
-func (s *Service) get(ctx context.Context, n Name) (causal.Set, error) {
+func (s *Session) get(ctx context.Context, n Name) (causal.Set, error) {
 	row, err := s.rows.Get(ctx, n.row())
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ const itemOverhead = 64
 
 // Search lists items, as far as there is room. It contains every write completed
 // before it began, in the range it covers.
-func (s *Service) Search(ctx context.Context, bucket object.BucketID, q Search, room *Room) (f Found, err error) {
+func (s *Session) Search(ctx context.Context, bucket object.BucketID, q Search, room *Room) (f Found, err error) {
 	if err := q.check(); err != nil {
 		return f, err
 	}
@@ -181,7 +181,7 @@ func (q *Search) selects(h record.ItemHead) bool {
 	return (q.Tombstones || h.Counters.Entries > 0) && (!q.Conflicts || h.Counters.Conflicts > 0)
 }
 
-func (s *Service) searchOne(ctx context.Context, bucket object.BucketID, q Search, room *Room) (f Found, err error) {
+func (s *Session) searchOne(ctx context.Context, bucket object.BucketID, q Search, room *Room) (f Found, err error) {
 	set, err := s.get(ctx, Name{bucket, q.Partition, *q.Start})
 	if err != nil || set == nil {
 		return f, err
@@ -206,7 +206,7 @@ type entry struct {
 }
 
 // fetch makes items of rows, getting the values that listings do not have.
-func (s *Service) fetch(ctx context.Context, bucket object.BucketID, partition string, rows []entry) ([]Item, error) {
+func (s *Session) fetch(ctx context.Context, bucket object.BucketID, partition string, rows []entry) ([]Item, error) {
 	all := make([]Item, len(rows))
 	var missing []int
 	for i, r := range rows {
@@ -240,7 +240,7 @@ func (s *Service) fetch(ctx context.Context, bucket object.BucketID, partition s
 
 // walk goes through the rows of a range, page by page.
 type walk struct {
-	s     *Service
+	s     *Session
 	r     metaapi.KeyRange
 	limit int
 	// last is the row that the page before ended with.
@@ -250,7 +250,7 @@ type walk struct {
 	scanned int // see maxScanRows
 }
 
-func (s *Service) walk(bucket object.BucketID, q *Search) *walk {
+func (s *Session) walk(bucket object.BucketID, q *Search) *walk {
 	return &walk{s: s, limit: metaapi.MaxScanLimit, over: nothing(q.Start, q.End, q.Reverse), r: metaapi.KeyRange{
 		Table: metaapi.Items, Bucket: bucket, Key: q.Partition, Prefix: text(q.Prefix),
 		From: text(q.Start), To: text(q.End), Reverse: q.Reverse,
@@ -329,7 +329,7 @@ type IndexSearch struct {
 }
 
 // Index lists the partition keys that have live items. Figures lag a little.
-func (s *Service) Index(ctx context.Context, bucket object.BucketID, q IndexSearch) (x Indexed, err error) {
+func (s *Session) Index(ctx context.Context, bucket object.BucketID, q IndexSearch) (x Indexed, err error) {
 	if err := checkBounds(q.Prefix, q.Start); err != nil {
 		return x, err
 	}

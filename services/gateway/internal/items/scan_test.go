@@ -27,7 +27,7 @@ func (c *countedScans) ScanKey(ctx context.Context, r metaapi.KeyRange) (metaapi
 func TestBatchesDoNotMultiplyScans(t *testing.T) {
 	const items, searches = 2000, 70
 	scans, bucket := &countedScans{ItemRows: metatest.NewItems()}, object.NewBucketID()
-	s := New(scans, changes.NewHub(nil), Config{})
+	s := newSession(scans, changes.NewHub(nil), Config{})
 	writes := make([]Write, items)
 	for i := range writes {
 		writes[i] = Write{Name: Name{bucket, "p", fmt.Sprintf("%04d", i)}, Value: data("x")}

@@ -56,7 +56,7 @@ var errNothingToSeal = errors.New("the item has no plaintext values")
 // SealOld encrypts a K2V item that was written before the cluster had a keyring. The parameter
 // `head` is the head of the item's row, as a scan returned it. The values and their causality
 // tokens do not change. SealOld returns the number of bytes encrypted.
-func (s *Service) SealOld(ctx context.Context, n Name, head []byte) (bytes int64, err error) {
+func (s *Session) SealOld(ctx context.Context, n Name, head []byte) (bytes int64, err error) {
 	if h, err := record.DecodeItemHead(head); err != nil || !h.Exposed() {
 		return 0, err
 	}

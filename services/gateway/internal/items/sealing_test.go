@@ -22,7 +22,7 @@ func TestEncryptedItems(t *testing.T) {
 	root, rows := sealkey.New(), metatest.NewItems()
 	lines := []sealkey.Line{{ID: root.ID(), Key: &root}}
 	ring := sealkey.Open(lines, nil)
-	s := New(rows, changes.NewHub(nil), Config{Seals: seal.Follow(func() *sealkey.Ring { return ring })})
+	s := newSession(rows, changes.NewHub(nil), Config{Seals: seal.Follow(func() *sealkey.Ring { return ring })})
 	bucket, large := object.NewBucketID(), strings.Repeat(mark, 5000)
 	old, young := Name{bucket, "p", "old"}, Name{bucket, "p", "young"}
 	insert := func(n Name, values ...string) {

@@ -94,7 +94,7 @@ type change struct {
 // InsertBatch writes several values. Each item is written on its own: an error
 // leaves some written and others not, and says how many (ErrPartial); the whole
 // batch may be repeated, as any write. Errors: as those of Insert.
-func (s *Service) InsertBatch(ctx context.Context, bucket object.BucketID, writes []Write) error {
+func (s *Session) InsertBatch(ctx context.Context, bucket object.BucketID, writes []Write) error {
 	if n := len(writes); n > MaxBatchWrites {
 		return fault.Wrap(fault.Invalid, ErrTooLarge, "the batch has %d items, but the limit is %d", n, MaxBatchWrites)
 	}
@@ -167,7 +167,7 @@ func (t *tally) partial(err error, format string, args ...any) error {
 
 // writeMany writes several rows at once, says what changed, and counts it. The
 // error is that of the first write that failed, if any.
-func (s *Service) writeMany(ctx context.Context, all []*change, t *tally) (err error) {
+func (s *Session) writeMany(ctx context.Context, all []*change, t *tally) (err error) {
 	ctx = context.WithoutCancel(ctx) // the table ends a write whose replicas are silent
 	changes := make([]metaapi.Change, len(all))
 	for i, c := range all {
@@ -214,7 +214,7 @@ func unknownFate(err error) error {
 // each exactly what was read. It returns how many each had. Nothing is deleted
 // if one search is not valid; another error leaves some deleted and others not,
 // and says how many (ErrPartial); the batch may be repeated.
-func (s *Service) DeleteBatch(ctx context.Context, bucket object.BucketID, all []Search) ([]int, error) {
+func (s *Session) DeleteBatch(ctx context.Context, bucket object.BucketID, all []Search) ([]int, error) {
 	for i := range all {
 		if err := all[i].check(); err != nil {
 			return nil, fault.Wrap(fault.KindOf(err), err, "search %d of the batch: %s; nothing was deleted", i+1, message(err))
@@ -240,7 +240,7 @@ func (s *Service) DeleteBatch(ctx context.Context, bucket object.BucketID, all [
 
 // deleteRange deletes the items of one search. cleared holds the spans that the batch has finished,
 // by partition key, so that overlapping searches do not scan the same tombstones again.
-func (s *Service) deleteRange(ctx context.Context, bucket object.BucketID, q *Search, cleared map[string][]span, t *tally) error {
+func (s *Session) deleteRange(ctx context.Context, bucket object.BucketID, q *Search, cleared map[string][]span, t *tally) error {
 	if q.Single {
 		name := Name{bucket, q.Partition, *q.Start}
 		set, err := s.get(ctx, name)

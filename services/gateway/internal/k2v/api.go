@@ -79,6 +79,7 @@ type call struct {
 	at      *catalog.Bucket
 	memory  *items.Memory
 	facts   *webapi.Facts
+	items   *items.Session // nil until the request is authorized
 	// admission is by what right the request is served; polls keep it.
 	admission *access.Admission
 	// stale says whether the answer may be old; nil where it must not be.
@@ -264,10 +265,10 @@ func (a *API) admit(c *call) (err error) {
 	if !c.route.each {
 		c.admission.Settle()
 	}
-	c.ctx = metaapi.WithAdmission(c.ctx, c.admission)
 	if c.route.looks && bool(c.at.StaleReads) {
-		c.ctx, c.stale = metaapi.WithStale(c.ctx)
+		c.stale = new(metaapi.Stale)
 	}
+	c.items = a.Items.Session(metaapi.Scope{Admission: c.admission, Stale: c.stale})
 	return nil
 }
 

@@ -35,7 +35,7 @@ func (a *API) insertBatch(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.Items.InsertBatch(c.ctx, c.at.ID, writes); err != nil {
+	if err := c.items.InsertBatch(c.ctx, c.at.ID, writes); err != nil {
 		return nil, err
 	}
 	return response(c.req, http.StatusNoContent), nil
@@ -93,7 +93,7 @@ func (a *API) readBatch(c *call) (*httpd.Response, error) {
 	room := items.NewRoom()
 	out := make([]readResponse, len(all))
 	for i, q := range all {
-		found, err := a.Items.Search(c.ctx, c.at.ID, q, &room)
+		found, err := c.items.Search(c.ctx, c.at.ID, q, &room)
 		if err != nil {
 			return nil, err
 		}
@@ -119,7 +119,7 @@ func (a *API) deleteBatch(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := a.Items.DeleteBatch(c.ctx, c.at.ID, all)
+	deleted, err := c.items.DeleteBatch(c.ctx, c.at.ID, all)
 	if err != nil {
 		return nil, err
 	}

@@ -79,7 +79,7 @@ func (a *API) readItem(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	item, err := a.Items.Read(c.ctx, name)
+	item, err := c.items.Read(c.ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (a *API) insertItem(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.Items.Insert(c.ctx, items.Write{Name: name, Context: seen, Value: causal.Value{Data: data}}); err != nil {
+	if err := c.items.Insert(c.ctx, items.Write{Name: name, Context: seen, Value: causal.Value{Data: data}}); err != nil {
 		return nil, err
 	}
 	return response(c.req, http.StatusNoContent), nil
@@ -139,7 +139,7 @@ func (a *API) deleteItem(c *call) (*httpd.Response, error) {
 	if !given {
 		return nil, fail(invalidRequest, "The header %s is missing: it says which values are to be deleted.", hdrToken)
 	}
-	if err := a.Items.Insert(c.ctx, items.Write{Name: name, Context: seen, Value: causal.Value{Deleted: true}}); err != nil {
+	if err := c.items.Insert(c.ctx, items.Write{Name: name, Context: seen, Value: causal.Value{Deleted: true}}); err != nil {
 		return nil, err
 	}
 	return response(c.req, http.StatusNoContent), nil
@@ -160,7 +160,7 @@ func (a *API) readIndex(c *call) (*httpd.Response, error) {
 			return nil, fail(invalidRequest, "reverse must be true or false.")
 		}
 	}
-	found, err := a.Items.Index(c.ctx, c.at.ID, q)
+	found, err := c.items.Index(c.ctx, c.at.ID, q)
 	if err != nil {
 		return nil, err
 	}

@@ -17,10 +17,8 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
-	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // How long a poll waits, in seconds.
@@ -48,7 +46,7 @@ func (a *API) pollItem(c *call) (*httpd.Response, error) {
 			return nil, fail(invalidRequest, "timeout must be a number of seconds.")
 		}
 	}
-	poll, err := a.Items.PollItem(name, seen)
+	poll, err := c.items.PollItem(name, seen)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +68,7 @@ func (a *API) pollRange(c *call) (*httpd.Response, error) {
 	if in.Timeout != nil {
 		timeout = *in.Timeout
 	}
-	poll, err := a.Items.PollRange(items.Range{Bucket: c.at.ID, Partition: c.key, Prefix: in.Prefix, Start: in.Start, End: in.End, Seen: in.Seen})
+	poll, err := c.items.PollRange(items.Range{Bucket: c.at.ID, Partition: c.key, Prefix: in.Prefix, Start: in.Start, End: in.End, Seen: in.Seen})
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +95,7 @@ func wait[T any](a *API, c *call, poll *items.Poll[T], seconds uint64, word func
 	}
 	c.facts.Detach()
 	c.root.Pause(attribute.String(attrRequestID, c.req.ID))
-	return &httpd.Response{Park: &waiting[T]{api: a, poller: pollerOf(a.about(c, nil)), poll: poll, word: word, admission: c.admission, op: c.route.op, cors: c.cors(),
+	return &httpd.Response{Park: &waiting[T]{api: a, poller: pollerOf(a.about(c, nil)), poll: poll, word: word, op: c.route.op, cors: c.cors(),
 		in: c.req.Body.Count(), start: c.start, until: until, trace: trace.SpanContextFromContext(c.ctx)}}, nil
 }
 
@@ -107,7 +105,6 @@ type waiting[T any] struct {
 	api          *API
 	poll         *items.Poll[T]
 	word         func(*httpd.Request, *T) *httpd.Response
-	admission    *access.Admission
 	poller       poller
 	op           string
 	cors         []httpd.Field
@@ -150,7 +147,7 @@ func (w *waiting[T]) Start(wake func()) { w.poll.OnChange(wake) }
 func (w *waiting[T]) Resume(ctx context.Context, r *httpd.Request, over bool) *httpd.Response {
 	ctx, root := requesttrace.Resume(ctx, w.api.Tracer, "k2v", w.op, w.trace)
 	memory := w.api.Items.Memory()
-	resp, err := w.look(metaapi.WithAdmission(ctx, w.admission), r, over, memory)
+	resp, err := w.look(ctx, r, over, memory)
 	if err != nil {
 		resp = w.api.answer(ctx, r, err)
 	}

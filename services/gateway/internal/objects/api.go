@@ -1,6 +1,8 @@
 // Package objects holds the use cases of the S3 API: what it means to put,
 // get, list, copy and upload in parts, in terms of rows and blocks. It knows
 // nothing of HTTP, XML or signatures.
+//
+// Start at Service, which is shared by a process, and Session, which lists the use cases.
 package objects
 
 import (
@@ -11,9 +13,10 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// Store is what the S3 edge needs. Implemented by Service; every method is
+// Store is what the S3 edge needs. Implemented by Session; every method is
 // safe for concurrent use. Errors carry a fault.Kind and, where S3 has a more
 // specific code, wrap one of the Err values of this package.
 type Store interface {
@@ -470,3 +473,64 @@ type UploadListing struct {
 	NextKey    string
 	NextUpload string
 }
+
+// Guard authorizes an operation on the very version that it reads or changes. Policies can depend on
+// an object's tags, and the object may be replaced or tagged after the request was first authorized.
+type Guard interface {
+	// Check returns an error if the operation is not allowed on a version with the given tags. A
+	// missing version has no tags. unreadable is the error of decrypting the tags, if any.
+	//
+	// A read calls Check before it reveals anything about the version. A write calls Check in every
+	// attempt of its compare-and-set.
+	Check(ctx context.Context, tags []Tag, unreadable error) error
+	// UsesTags reports whether the authorization has depended on the tags so far. If not, a write may
+	// skip Check, and replace the object without reading it.
+	UsesTags() bool
+}
+
+// needsCheck reports whether a write must read the version that it replaces.
+func (l Location) needsCheck() bool { return l.Guard != nil && l.Guard.UsesTags() }
+
+// SameVersion reports whether two locations name the same object and version id.
+func (l Location) SameVersion(other Location) bool {
+	return l.object() == other.object() && l.VersionID == other.VersionID
+}
+
+// MaxListed is the most entries of a page of any listing.
+const MaxListed = 1000
+
+// Replica describes a version that another store replicates to Hangar. See docs/adr/0042.
+type Replica struct {
+	// ID is the version's id in both stores.
+	ID record.VersionName
+	// Modified is the modification time of the source version.
+	Modified time.Time
+	// Order is the source version's position among the object's versions (its serial), for ids that
+	// contain no serial. If Order is 0, the modification time orders the version.
+	Order uint64
+	// ETag is the source version's ETag without quotes, or empty if the source does not send it.
+	ETag    string
+	Changed record.Stamps
+	versions.Warrant
+	// Imported marks a one-time copy by `hangar import`. An imported version counts as written
+	// locally, and not as a replica. When a multipart upload is completed, the field ID is set only
+	// for imports.
+	Imported bool
+	// MayPurge is set if the sender of a delete marker also has permission to remove versions.
+	MayPurge bool
+}
+
+// Limits of S3 (https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html).
+const (
+	// MaxObjectBytes is the most an object may have.
+	MaxObjectBytes = record.MaxObjectBytes
+	// MaxPartBytes is the most a part, and a copy in one request, may have.
+	MaxPartBytes = 5 << 30
+	// MinPartBytes is the least that all parts but the last must have.
+	MinPartBytes = 5 << 20
+	// MaxParts is the most parts of an upload.
+	MaxParts = record.MaxPart
+)
+
+// object returns the location of the object, without the version id.
+func (l Location) object() versions.Location { return versions.Location{Bucket: l.Bucket, Key: l.Key} }

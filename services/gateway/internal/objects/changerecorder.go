@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 
-	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
@@ -18,29 +17,13 @@ import (
 // object's row. The embedded events.Teller is nil if there is no notification to record.
 type changeRecorder struct {
 	*events.Teller
-	s     *Service
-	at    Location
-	rules setting.Notifications
+	s        *storage
+	meter    *outbox.Meter
+	occasion *events.Occasion
+	at       Location
+	rules    setting.Notifications
 	// replicas records the outbox entries for the object's replication targets.
 	replicas replication.Teller
-}
-
-// Watchers delivers live change events to connected clients.
-type Watchers interface {
-	// Watched reports whether any client is watching a bucket. It must not block.
-	Watched(object.BucketID) bool
-	// Publish sends changes to the watching clients. It must not block, and may drop changes.
-	Publish(context.Context, object.BucketID, []outbox.Entry)
-}
-
-func (s *Service) newChangeRecorder(ctx context.Context, at Location) *changeRecorder {
-	t := &changeRecorder{s: s, at: at}
-	t.replicas = replication.Tell(ctx, &s.meter, t.remotes(), at.object(), s.cfg.Now)
-	if s.cfg.Notifications != nil {
-		t.rules = s.cfg.Notifications(at.Bucket)
-		t.Teller = events.Tell(ctx, &s.meter, t.rules, at.object(), s.cfg.Now)
-	}
-	return t
 }
 
 // remotes returns the ids of the object's current replication targets.
@@ -51,10 +34,15 @@ func (t *changeRecorder) remotes() []string {
 	return t.s.cfg.Remotes.Of(t.at.Bucket, t.at.Key)
 }
 
-// Context returns a context for the write of the object's row.
-func (t *changeRecorder) Context(ctx context.Context) context.Context {
-	return t.replicas.Context(t.Teller.Context(ctx))
+// scope returns the caller's scope with the outbox records, for the write of the object's row.
+func (t *changeRecorder) scope() metaapi.Scope {
+	scope := t.s.rows.Scope()
+	scope.Notes = t.replicas.Notes(t.Notes())
+	return scope
 }
+
+// rows returns the rows for the write of the object's row.
+func (t *changeRecorder) rows() metaapi.Rows { return t.scope().Bind(&t.s.rows) }
 
 // Replaces records that the given value replaces the object's whole row. A nil value deletes the
 // row.
@@ -78,7 +66,7 @@ func (t *changeRecorder) Deciding(decide func(*versions.Change) error) func(*ver
 func (t *changeRecorder) committed(ctx context.Context, tag register.Tag, again func(*events.Teller) error) error {
 	t.notifyWatchers(ctx, tag, again)
 	if remotes := t.remotes(); len(remotes) > 0 {
-		if err := t.replicas.Late(ctx, t.s.rows, remotes, tag); err != nil {
+		if err := t.replicas.Late(ctx, &t.s.internal.rows, remotes, tag); err != nil {
 			return err
 		}
 		t.s.cfg.Remotes.Wake(t.at.Bucket)
@@ -93,14 +81,14 @@ func (t *changeRecorder) committed(ctx context.Context, tag register.Tag, again 
 	if len(now) == 0 || now.Equal(t.rules) {
 		return nil
 	}
-	late := events.Tell(ctx, &t.s.meter, now, t.at.object(), t.s.cfg.Now)
+	late := events.TellOn(ctx, t.occasion, t.meter, now, t.at.object(), t.s.cfg.Now)
 	if late == nil {
 		return nil
 	}
 	if err := again(late); err != nil {
 		return err
 	}
-	return late.Leave(ctx, t.s.rows, record.ObjectKey(t.at.Bucket, t.at.Key), tag)
+	return late.Leave(ctx, &t.s.internal.rows, record.ObjectKey(t.at.Bucket, t.at.Key), tag)
 }
 
 // notifyWatchers sends the write's changes to the clients that watch the bucket.
@@ -109,7 +97,7 @@ func (t *changeRecorder) notifyWatchers(ctx context.Context, tag register.Tag, a
 	if w == nil || !w.Watched(t.at.Bucket) {
 		return
 	}
-	seen := events.Watch(ctx, t.at.object(), t.s.cfg.Now)
+	seen := events.WatchOn(t.occasion, t.at.object(), t.s.cfg.Now)
 	err := again(seen)
 	var changes []outbox.Entry
 	if err == nil {

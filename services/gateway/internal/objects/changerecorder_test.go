@@ -52,7 +52,7 @@ func TestOneEventPerChangeAndTarget(t *testing.T) {
 	w.remove(t, "in/a", WriteConditions{})
 	mode.Store(uint32(Enabled))
 	w.put(t, "in/a", []byte("two"))
-	if _, err := w.Alter(events.On(ctx, &events.Occasion{Event: events.TaggingPut}), w.at("in/a"), Alteration{Tags: &[]Tag{{Key: "k", Value: "v"}}}); err != nil {
+	if _, err := w.causing(events.TaggingPut).Alter(ctx, w.at("in/a"), Alteration{Tags: &[]Tag{{Key: "k", Value: "v"}}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := w.Alter(ctx, w.at("in/a"), Alteration{Hold: new(Unheld)}); err != nil { // legal holds yield no event
@@ -118,7 +118,7 @@ func TestEventsOfEncryptedObjects(t *testing.T) {
 				if _, err := w.Copy(t.Context(), CopyInput{Source: w.at(key), Target: w.at(key + "-copy")}); err != nil {
 					t.Fatal(err)
 				}
-				if _, err := w.Alter(events.On(t.Context(), &events.Occasion{Event: events.TaggingPut}), w.at(key), Alteration{Tags: &[]Tag{{Key: "k", Value: "v"}}}); err != nil {
+				if _, err := w.causing(events.TaggingPut).Alter(t.Context(), w.at(key), Alteration{Tags: &[]Tag{{Key: "k", Value: "v"}}}); err != nil {
 					t.Fatal(err)
 				}
 			}

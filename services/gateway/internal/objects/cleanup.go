@@ -11,8 +11,17 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
+
+// collector tells the block nodes which versions are garbage or still being read, and deletes the
+// manifest rows of dead versions.
+type collector struct {
+	*storage
+	verifier *versions.Verifier
+	hints    chan hint
+}
 
 // Bounds of the queues of hints. A hint that finds no room is dropped: the
 // block service finds the dead owner by itself, and Sweep the manifest rows.
@@ -39,7 +48,7 @@ func (h hint) prefix() string {
 	return string(h.Manifest[:])
 }
 
-func (s *Service) hint(h hint) {
+func (s *collector) hint(h hint) {
 	select {
 	case s.hints <- h:
 	default:
@@ -47,7 +56,7 @@ func (s *Service) hint(h hint) {
 }
 
 // replaced hints at the versions whose heads a write of version now replaced.
-func (s *Service) replaced(at Location, now object.VersionID, w metaapi.Written) {
+func (s *collector) replaced(at Location, now object.VersionID, w metaapi.Written) {
 	for _, b := range w.Replaced {
 		head, err := record.DecodeObjectHead(b)
 		if err == nil && head.Version != now { // one that cannot be read is the reader's to report
@@ -57,7 +66,7 @@ func (s *Service) replaced(at Location, now object.VersionID, w metaapi.Written)
 }
 
 // released hints that a version has died; settled says that nobody can bring it back.
-func (s *Service) released(at Location, head *record.ObjectHead, settled bool) {
+func (s *collector) released(at Location, head *record.ObjectHead, settled bool) {
 	if head.Blocks || head.Manifests {
 		s.hint(hint{
 			Released:  blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: head.Version, Settled: settled},
@@ -73,7 +82,7 @@ func isSettled(w metaapi.Written, head []byte) bool {
 
 // unsettle takes back that versions are settled whose uploads are not known to be gone.
 // As long as one is there, after a crash, the object may be made again.
-func (s *Service) unsettle(ctx context.Context, hints []hint) {
+func (s *collector) unsettle(ctx context.Context, hints []hint) {
 	ctx, done := context.WithTimeout(ctx, cleanupTime)
 	defer done()
 	var uploads []metaapi.RowKey
@@ -100,7 +109,7 @@ type waiting struct {
 
 // Run passes garbage hints to the block nodes, deletes the manifest rows of dead versions and
 // reports long reads, until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
+func (s *collector) Run(ctx context.Context) error {
 	var sweeps sync.WaitGroup
 	defer sweeps.Wait()
 	sweeps.Go(func() { s.reportLongReads(ctx) })
@@ -122,7 +131,7 @@ const (
 
 // gather waits for a hint and returns it with those that come until then. When ctx has ended it
 // returns what is there, at last nothing.
-func (s *Service) gather(ctx context.Context, until time.Time) (hints []hint) {
+func (s *collector) gather(ctx context.Context, until time.Time) (hints []hint) {
 	select {
 	case h := <-s.hints:
 		hints = append(hints, h)
@@ -144,7 +153,7 @@ func (s *Service) gather(ctx context.Context, until time.Time) (hints []hint) {
 }
 
 // passHints passes hints on, and leaves to others what has to wait.
-func (s *Service) passHints(ctx context.Context, due chan<- waiting) error {
+func (s *collector) passHints(ctx context.Context, due chan<- waiting) error {
 	for next := (time.Time{}); ; next = time.Now().Add(hintPause) {
 		hints := s.gather(ctx, next)
 		if len(hints) == 0 {
@@ -173,7 +182,7 @@ func (s *Service) passHints(ctx context.Context, due chan<- waiting) error {
 const sweptAtOnce = 8
 
 // sweepWaiting looks at manifest rows once they are due, which they are in order.
-func (s *Service) sweepWaiting(ctx context.Context, due <-chan waiting) {
+func (s *collector) sweepWaiting(ctx context.Context, due <-chan waiting) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -188,7 +197,7 @@ func (s *Service) sweepWaiting(ctx context.Context, due <-chan waiting) {
 	}
 }
 
-func (s *Service) sweepPrefix(ctx context.Context, w waiting) {
+func (s *collector) sweepPrefix(ctx context.Context, w waiting) {
 	for after, more := "", true; more; {
 		var err error
 		after, more, err = s.sweep(ctx, w.bucket, w.prefix, after, s.cfg.Grace)
@@ -202,11 +211,11 @@ func (s *Service) sweepPrefix(ctx context.Context, w waiting) {
 // Sweep looks at a page of a bucket's manifest rows, from after on (empty to
 // begin), and removes those whose owner is dead. It returns where to go on.
 // One that ends early loses nothing; it is meant for a background worker.
-func (s *Service) Sweep(ctx context.Context, bucket object.BucketID, after string) (next string, more bool, err error) {
+func (s *collector) Sweep(ctx context.Context, bucket object.BucketID, after string) (next string, more bool, err error) {
 	return s.sweep(ctx, bucket, "", after, s.cfg.SweepAge)
 }
 
-func (s *Service) sweep(ctx context.Context, bucket object.BucketID, prefix, after string, age time.Duration) (string, bool, error) {
+func (s *collector) sweep(ctx context.Context, bucket object.BucketID, prefix, after string, age time.Duration) (string, bool, error) {
 	const pageRows = 500
 	page, err := s.rows.Scan(ctx, metaapi.Range{
 		Table: metaapi.Manifests, Bucket: bucket, Prefix: prefix,
@@ -263,4 +272,30 @@ func manifestOwner(bucket object.BucketID, e metaapi.Entry) (blockapi.Owner, tim
 	return blockapi.Owner{
 		Bucket: bucket, Key: head.Key, Version: head.Version, Manifest: id, Part: int32(head.Part),
 	}, head.Written, err
+}
+
+// reportLongReads periodically tells the block nodes which versions are still being read, so that
+// they keep the blocks. It returns when ctx ends.
+func (s *collector) reportLongReads(ctx context.Context) {
+	for patience.Sleep(ctx, blockapi.ReadingEvery) == nil {
+		if versions := s.streams.LongReads(); len(versions) > 0 {
+			s.blocks.Reading(ctx, versions)
+		}
+	}
+}
+
+// replacedPart hints at the manifests of the part rows that were replaced.
+func (s *collector) replacedPart(at Location, upload object.VersionID, now object.ManifestID, w metaapi.Written) {
+	for _, b := range w.Replaced {
+		old, err := record.DecodePartHead(b)
+		if err != nil || old.Manifest.ID == now {
+			continue // a head that cannot be read is the reader's to report
+		}
+		s.hint(hint{
+			Released: blockapi.Released{
+				Bucket: at.Bucket, Key: at.Key, Version: upload, Manifest: old.Manifest.ID, Settled: isSettled(w, b),
+			},
+			manifests: true,
+		})
+	}
 }

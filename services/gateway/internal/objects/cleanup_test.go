@@ -322,7 +322,7 @@ func TestLongReadsAreAnnounced(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		long := w.streams.LongReads
+		long := w.storage.streams.LongReads
 		if v := long(); len(v) > 0 {
 			t.Errorf("%v is said to be read for long at once", v)
 		}
@@ -508,7 +508,7 @@ func BenchmarkList1000(b *testing.B) {
 	for range 1000 {
 		page.Entries = append(page.Entries, metaapi.Entry{Key: "some/key", Head: head.Append(nil)})
 	}
-	w.Service.rows = fixedPage{w.rows, page}
+	w.use(New(fixedPage{w.rows, page}, w.blocks, w.log, w.cfg))
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := w.List(b.Context(), ListInput{Bucket: w.bucket, Limit: 1000}); err != nil {

@@ -18,12 +18,23 @@ import (
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
+// completer completes and aborts multipart uploads.
+type completer struct {
+	*storage
+	*uploadCache
+	sealer    *sealer
+	describer *describer
+	collector *collector
+	committer *committer
+	replicas  *replicaReceiver
+}
+
 // takeTime is how much of versions.EndTime may pass until an upload is held.
 const takeTime = 10 * time.Second
 
 // hold takes an upload for the caller, who must have ended it within whileHeld:
 // see versions.Uploads. Somebody else who is ending it is waited for.
-func (s *Service) hold(ctx context.Context, at Location, id object.VersionID) (versions.HeldUpload, error) {
+func (s *completer) hold(ctx context.Context, at Location, id object.VersionID) (versions.HeldUpload, error) {
 	if err := checkKey(at.Key); err != nil {
 		return versions.HeldUpload{}, err
 	}
@@ -49,17 +60,17 @@ func whileHeld(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // giveUp lets others end the upload.
-func (s *Service) giveUp(ctx context.Context, held versions.HeldUpload) {
+func (s *completer) giveUp(ctx context.Context, held versions.HeldUpload) {
 	ctx, done := cleanupContext(ctx)
 	defer done()
-	s.logCleanup(ctx, "cannot release an upload; its hold will expire", s.uploads.GiveUp(ctx, held))
+	s.logCleanup(ctx, "cannot release an upload; its hold will expire", s.internal.uploads.GiveUp(ctx, held))
 }
 
 // removeUpload removes the rows of a held upload.
-func (s *Service) removeUpload(ctx context.Context, held versions.HeldUpload) error {
+func (s *completer) removeUpload(ctx context.Context, held versions.HeldUpload) error {
 	ctx, done := cleanupContext(ctx)
 	defer done()
-	return s.uploads.Remove(ctx, held)
+	return s.internal.uploads.Remove(ctx, held)
 }
 
 // CompleteUpload implements Store.
@@ -67,7 +78,7 @@ func (s *Service) removeUpload(ctx context.Context, held versions.HeldUpload) er
 // Write order: the upload is held, the object's row is written, then part rows
 // and the upload's row go. After a crash in between the object is there or
 // not, and whoever repeats the request finds out and finishes the work.
-func (s *Service) CompleteUpload(ctx context.Context, in CompleteInput) (Info, error) {
+func (s *completer) CompleteUpload(ctx context.Context, in CompleteInput) (Info, error) {
 	held, err := s.hold(ctx, in.Location, in.Upload)
 	if errors.Is(err, ErrNoSuchUpload) {
 		return s.completedBefore(ctx, in)
@@ -88,7 +99,7 @@ func (s *Service) CompleteUpload(ctx context.Context, in CompleteInput) (Info, e
 	err = s.removeUpload(ctx, held)
 	s.logCleanup(ctx, "cannot remove the rows of a completed upload", err)
 	for _, manifest := range unused {
-		s.hint(hint{Released: blockapi.Released{
+		s.collector.hint(hint{Released: blockapi.Released{
 			Bucket: in.Bucket, Key: in.Key, Version: in.Upload, Manifest: manifest, Settled: err == nil,
 		}, manifests: true})
 	}
@@ -96,10 +107,10 @@ func (s *Service) CompleteUpload(ctx context.Context, in CompleteInput) (Info, e
 }
 
 // completedBefore answers a repeated completion of an upload that is gone.
-func (s *Service) completedBefore(ctx context.Context, in CompleteInput) (Info, error) {
+func (s *completer) completedBefore(ctx context.Context, in CompleteInput) (Info, error) {
 	f, err := s.madeOf(ctx, in.Location, in.Upload)
 	if err == nil {
-		err = s.unseal(in.Location, &f)
+		err = s.sealer.unseal(in.Location, &f)
 	}
 	if err == nil && !completedAs(f, in) {
 		err = noSuchUpload(in.Upload)
@@ -111,21 +122,21 @@ func (s *Service) completedBefore(ctx context.Context, in CompleteInput) (Info, 
 }
 
 // repeated answers a completion with the object that there is.
-func (s *Service) repeated(in CompleteInput, f found) (Info, error) {
+func (s *completer) repeated(in CompleteInput, f found) (Info, error) {
 	if in.Secret != nil {
-		if err := s.unlock(in.Location, &f, in.Secret); err != nil {
+		if err := s.sealer.unlock(in.Location, &f, in.Secret); err != nil {
 			return Info{}, err
 		}
 	} else if f.body.Metadata.Lock != "" {
 		f.body.Checksum = nil
 	}
-	info := s.fullInfo(s.made(in.Location, &f.head), f.head, f.body)
+	info := s.describer.fullInfo(s.describer.made(in.Location, &f.head), f.head, f.body)
 	info.Sealed = f.managed
 	return info, nil
 }
 
 // madeOf finds the version that was made of an upload; the zero found if there is none.
-func (s *Service) madeOf(ctx context.Context, at Location, upload object.VersionID) (f found, err error) {
+func (s *completer) madeOf(ctx context.Context, at Location, upload object.VersionID) (f found, err error) {
 	if err := checkKey(at.Key); err != nil {
 		return f, err
 	}
@@ -153,10 +164,10 @@ func completedAs(f found, in CompleteInput) bool {
 
 // complete writes the object's row. It returns the manifests of parts that the
 // client did not name.
-func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.HeldUpload) (Info, []object.ManifestID, error) {
+func (s *completer) complete(ctx context.Context, in CompleteInput, held versions.HeldUpload) (Info, []object.ManifestID, error) {
 	f, err := s.madeOf(ctx, in.Location, in.Upload)
 	if err == nil {
-		err = s.unseal(in.Location, &f)
+		err = s.sealer.unseal(in.Location, &f)
 	}
 	if err != nil {
 		return Info{}, nil, err
@@ -171,7 +182,7 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 	var as cipher
 	// Without checksums there is nothing that needs a client's key.
 	if held.Metadata.Lock == "" || in.Secret != nil || held.Head.Checksum != record.NoChecksum {
-		if as, err = s.uploadCipher(in.Location, in.Upload, held.Metadata.Lock, held.Metadata.Seal, in.Secret); err != nil {
+		if as, err = s.sealer.uploadCipher(in.Location, in.Upload, held.Metadata.Lock, held.Metadata.Seal, in.Secret); err != nil {
 			return Info{}, nil, err
 		}
 	}
@@ -184,26 +195,26 @@ func (s *Service) complete(ctx context.Context, in CompleteInput, held versions.
 		return Info{}, nil, err
 	}
 	sent := head
-	if err := s.completeReplica(&in, &head); err != nil {
+	if err := s.replicas.completeReplica(&in, &head); err != nil {
 		return Info{}, nil, err
 	}
-	head, row, err := s.encodeRow(in.Location, as, head, body)
+	head, row, err := s.sealer.encodeRow(in.Location, as, head, body)
 	if err != nil {
 		return Info{}, nil, err
 	}
 	// The parts have been counted, and go.
-	err = s.writeObject(ctx, in.Location, &head, row, 0, in.If)
+	err = s.committer.writeObject(ctx, in.Location, &head, row, 0, in.If)
 	if errors.Is(err, errDuplicateReplica) {
 		for _, p := range parts {
 			unused = append(unused, p.Manifest.ID)
 		}
-		info, err := s.mergeDuplicate(ctx, in.Location, sent, in.Replica)
+		info, err := s.replicas.mergeDuplicate(ctx, in.Location, sent, in.Replica)
 		return info, unused, err
 	}
 	if err != nil {
 		return Info{}, nil, err
 	}
-	return s.fullInfo(s.made(in.Location, &head), head, body), unused, nil
+	return s.describer.fullInfo(s.describer.made(in.Location, &head), head, body), unused, nil
 }
 
 // pickedPart is a part that goes into the object.
@@ -213,7 +224,7 @@ type pickedPart struct {
 }
 
 // pickParts reads the parts that the client named and checks them one by one.
-func (s *Service) pickParts(ctx context.Context, in CompleteInput, as cipher, held versions.HeldUpload) (picked []pickedPart, unused []object.ManifestID, err error) {
+func (s *completer) pickParts(ctx context.Context, in CompleteInput, as cipher, held versions.HeldUpload) (picked []pickedPart, unused []object.ManifestID, err error) {
 	if len(in.Parts) == 0 || len(in.Parts) > MaxParts {
 		return nil, nil, invalid("an object is made of 1 to %d parts", MaxParts)
 	}
@@ -280,7 +291,7 @@ func invalidPart(p CompletePart, held versions.HeldUpload, why string) error {
 }
 
 // assemble makes the object out of its parts.
-func (s *Service) assemble(in CompleteInput, held versions.HeldUpload, parts []pickedPart) (record.ObjectHead, record.ObjectBody, error) {
+func (s *completer) assemble(in CompleteInput, held versions.HeldUpload, parts []pickedPart) (record.ObjectHead, record.ObjectBody, error) {
 	head := record.ObjectHead{
 		Version: in.Upload, Modified: s.written(in.Modified), Parts: len(parts),
 		StorageClass: held.Metadata.StorageClass, Manifests: true, Attributes: held.Attributes,
@@ -376,4 +387,39 @@ func wholeChecksum(held versions.HeldUpload, stated Checksum, parts []pickedPart
 		return a, nil, fault.Wrap(fault.Invalid, ErrBadDigest, "The %s you specified did not match the calculated checksum.", algorithm)
 	}
 	return a, sum, nil
+}
+
+// AbortUpload implements Store. The upload's row goes last, so that an abort
+// that was cut short can be repeated.
+func (s *completer) AbortUpload(ctx context.Context, at Location, upload object.VersionID) error {
+	held, err := s.hold(ctx, at, upload)
+	if errors.Is(err, ErrNoSuchUpload) {
+		return s.endedBefore(ctx, at, upload)
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.removeUpload(ctx, held); err != nil {
+		s.giveUp(ctx, held)
+		return err
+	}
+	s.collector.hint(hint{
+		Released:  blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: upload, Settled: true},
+		manifests: true,
+	})
+	return nil
+}
+
+// endedBefore says whether an upload that is not there any more ever was: an
+// object was made of it, or the marker of its deleted row is still there.
+func (s *completer) endedBefore(ctx context.Context, at Location, upload object.VersionID) error {
+	row, err := s.rows.Get(ctx, record.UploadKey(at.Bucket, at.Key, upload))
+	if err != nil || !row.Tag.IsZero() {
+		return err
+	}
+	f, err := s.madeOf(ctx, at, upload)
+	if err == nil && !f.madeOf(upload) {
+		err = noSuchUpload(upload)
+	}
+	return err
 }

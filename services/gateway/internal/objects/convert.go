@@ -54,42 +54,6 @@ func etag(md5 [16]byte, parts int) string {
 // bareETag takes quotes off an ETag.
 func bareETag(s string) string { return strings.Trim(strings.TrimSpace(s), `"`) }
 
-// headInfo is what a listing says of an object.
-func (s *Service) headInfo(at Location, h record.ObjectHead) Info {
-	at.Guard = nil
-	tag, _ := s.etag(&h) // without its key there is none to tell
-	info := Info{
-		Location:  at,
-		Version:   h.Version,
-		Size:      h.Size,
-		Modified:  h.Modified,
-		ETag:      tag,
-		Sealed:    h.Seal != record.SealID{},
-		Checksum:  Checksum{Algorithm: algorithms[h.Checksum], Composite: h.Composite},
-		Replica:   h.Replica,
-		Arrived:   h.Arrived,
-		PartCount: h.Parts,
-		Length:    h.Size,
-	}
-	if h.Composite {
-		info.Checksum.Parts = h.Parts
-	}
-	info.Metadata.StorageClass = h.StorageClass
-	info.Attributes, _ = s.attributesOf(at.Bucket, h.Attributes) // nor tags; who needs them comes by findBy
-	return info
-}
-
-// fullInfo is all that is known of an object.
-func (s *Service) fullInfo(at Location, h record.ObjectHead, b record.ObjectBody) Info {
-	info := s.headInfo(at, h)
-	info.Metadata = Metadata(b.Metadata)
-	if b.Metadata.Seal != "" {
-		info.Metadata.KeyName = s.keyNameOf(at, h.Version, b.Metadata.Seal)
-	}
-	info.Checksum.Value = b.Checksum
-	return info
-}
-
 func partInfo(number int, h record.PartHead) PartInfo {
 	return PartInfo{
 		Number:   number,

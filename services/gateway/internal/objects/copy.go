@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/md5"
 	"errors"
-	"fmt"
 	"hash"
 	"io"
 
@@ -20,39 +19,38 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
+// copier copies objects, and shares their blocks where it can.
+type copier struct {
+	*storage
+	sealer    *sealer
+	describer *describer
+	checker   *checker
+	collector *collector
+	quotas    *quotas
+	streamer  *streamer
+	reader    *reader
+	committer *committer
+	putter    *putter
+}
+
 // copyAttempts is how often a copy begins anew because its source changed.
 const copyAttempts = 3
 
-// What makes a copy begin anew.
-var (
-	errSourceChanged = errors.New("the source changed during the copy")
-	// errContentGone: content is gone that was the source's when its row was read.
-	errContentGone = errors.New("content is gone")
-)
-
-// contentGone marks an error that says that content is gone.
-func contentGone(err error) error {
-	if fault.Is(err, fault.NotFound) {
-		return fmt.Errorf("%w: %w", errContentGone, err)
-	}
-	return err
-}
-
 // Copy implements Store. The copy's content is the same bytes in the same blocks.
-func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
+func (s *copier) Copy(ctx context.Context, in CopyInput) (Info, error) {
 	if err := checkNew(in.Target.Key, in.Metadata); err != nil {
 		return Info{}, err
 	}
 	var last error
 	for range copyAttempts {
-		f, err := s.find(ctx, in.Source)
+		f, err := s.reader.find(ctx, in.Source)
 		if err == nil {
-			err = s.unlock(in.Source, &f, in.SourceSecret)
+			err = s.sealer.unlock(in.Source, &f, in.SourceSecret)
 		}
 		if err != nil {
 			return Info{}, err
 		}
-		info := s.info(in.Source, f)
+		info := s.describer.info(in.Source, f)
 		source := info.VersionID
 		if err := in.SourceIf.checkSource(info, s.now()); err != nil {
 			return Info{}, err
@@ -71,7 +69,7 @@ func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
 			in.Tags = info.Tags
 		}
 		// A lock is of one version.
-		if f.head.Attributes, err = s.encodeAttributes(in.Target.Bucket, in.Attributes); err != nil {
+		if f.head.Attributes, err = s.sealer.encodeAttributes(in.Target.Bucket, in.Attributes); err != nil {
 			return Info{}, err
 		}
 		anew := s.needsReencryption(in, f)
@@ -101,7 +99,7 @@ func (s *Service) Copy(ctx context.Context, in CopyInput) (Info, error) {
 // makeWhole makes the copy one piece, as S3's are: with the MD5 of its content and
 // a checksum of the full object, by the algorithm asked for or else the source's.
 // It reads the content if these are not known.
-func (s *Service) makeWhole(ctx context.Context, in CopyInput, f *found) error {
+func (s *copier) makeWhole(ctx context.Context, in CopyInput, f *found) error {
 	f.knowOnlyPart()
 	have, inParts := algorithms[f.head.Checksum], f.head.Parts > 0
 	a := cmp.Or(in.Checksum, have)
@@ -161,15 +159,15 @@ func (f *found) knowOnlyPart() {
 }
 
 // foreseeCopy refuses a copy that would be refused now, before much is read for it.
-func (s *Service) foreseeCopy(ctx context.Context, in CopyInput, size int64) error {
+func (s *copier) foreseeCopy(ctx context.Context, in CopyInput, size int64) error {
 	key := record.ObjectKey(in.Target.Bucket, in.Target.Key)
 	if !in.If.IsZero() {
 		current, err := s.rows.Get(ctx, key)
 		if err == nil {
-			err = s.authorizeRow(ctx, in.Target, current)
+			err = s.checker.authorizeRow(ctx, in.Target, current)
 		}
 		if err == nil {
-			err = s.check(in.If, in.Target.Key, current)
+			err = s.checker.check(in.If, in.Target.Key, current)
 		}
 		if err != nil {
 			return err
@@ -178,12 +176,12 @@ func (s *Service) foreseeCopy(ctx context.Context, in CopyInput, size int64) err
 	if in.Source.object() == in.Target.object() && s.versioning(in.Target.Bucket) == Unversioned {
 		return nil // adds nothing
 	}
-	return s.foresee(ctx, key, size)
+	return s.quotas.foresee(ctx, key, size)
 }
 
 // readThrough writes all of an object's content to w.
-func (s *Service) readThrough(ctx context.Context, at Location, f *found, w io.Writer) error {
-	r, err := s.open(ctx, at, f, 0, f.head.Size)
+func (s *copier) readThrough(ctx context.Context, at Location, f *found, w io.Writer) error {
+	r, err := s.streamer.open(ctx, at, f, 0, f.head.Size)
 	if err != nil {
 		return contentGone(err)
 	}
@@ -197,7 +195,7 @@ func (s *Service) readThrough(ctx context.Context, at Location, f *found, w io.W
 
 // checkNotLost fails if an object's content is known to be lost. It reads the content only if too
 // few replicas have a block. Unreachable block nodes are no evidence of a loss.
-func (s *Service) checkNotLost(ctx context.Context, at Location, f *found) error {
+func (s *copier) checkNotLost(ctx context.Context, at Location, f *found) error {
 	own := sharing{s: s, from: at, to: at, version: f.head.Version, inPlace: true}
 	if err := own.body(ctx, &f.body); fault.Is(err, fault.NotFound) || fault.Is(err, fault.Corrupt) {
 		return s.readThrough(ctx, at, f, io.Discard)
@@ -207,26 +205,26 @@ func (s *Service) checkNotLost(ctx context.Context, at Location, f *found) error
 
 // rewrite copies an object onto itself: content and version stay, so nothing
 // but its row is written, if it is still the row that was read.
-func (s *Service) rewrite(ctx context.Context, in CopyInput, f found) (Info, error) {
+func (s *copier) rewrite(ctx context.Context, in CopyInput, f found) (Info, error) {
 	if err := s.checkNotLost(ctx, in.Source, &f); err != nil {
 		return Info{}, err
 	}
 	f.head.Modified = s.now()
-	head, body, err := s.encodeRow(in.Target, f.cipher, f.head, f.body)
+	head, body, err := s.sealer.encodeRow(in.Target, f.cipher, f.head, f.body)
 	if err != nil {
 		return Info{}, err
 	}
 	value := objectValue(head, body)
 	key := record.ObjectKey(in.Target.Bucket, in.Target.Key)
-	teller := s.newChangeRecorder(ctx, in.Target)
+	teller := s.committer.newChangeRecorder(ctx, in.Target)
 	if err := teller.Replaces(value); err != nil {
 		return Info{}, err
 	}
-	written, err := s.rows.Update(teller.Context(ctx), key, func(current metaapi.Row) (*metaapi.Value, error) {
-		if err := s.authorizeRow(ctx, in.Target, current); err != nil {
+	written, err := teller.rows().Update(ctx, key, func(current metaapi.Row) (*metaapi.Value, error) {
+		if err := s.checker.authorizeRow(ctx, in.Target, current); err != nil {
 			return nil, err
 		}
-		if err := s.check(in.If, in.Target.Key, current); err != nil {
+		if err := s.checker.check(in.If, in.Target.Key, current); err != nil {
 			return nil, err
 		}
 		if current.Value == nil {
@@ -241,7 +239,7 @@ func (s *Service) rewrite(ctx context.Context, in CopyInput, f found) (Info, err
 	if err == nil {
 		err = teller.committed(ctx, written.Tag, func(late *events.Teller) error { return late.Replaces(value) })
 	}
-	return s.fullInfo(in.Target, head, f.body), err
+	return s.describer.fullInfo(in.Target, head, f.body), err
 }
 
 // shareTime bounds how long a copy may take to refer to its blocks. Nothing
@@ -250,8 +248,8 @@ const shareTime = blockapi.MaxUnclaimed
 
 // share writes a new object of the source's content. Write order: references
 // to the blocks, manifest rows, the object's row.
-func (s *Service) share(ctx context.Context, in CopyInput, f found) (_ Info, err error) {
-	if err := s.foresee(ctx, record.ObjectKey(in.Target.Bucket, in.Target.Key), f.head.Size); err != nil {
+func (s *copier) share(ctx context.Context, in CopyInput, f found) (_ Info, err error) {
+	if err := s.quotas.foresee(ctx, record.ObjectKey(in.Target.Bucket, in.Target.Key), f.head.Size); err != nil {
 		return Info{}, err
 	}
 	ctx, done := context.WithTimeout(ctx, shareTime)
@@ -260,7 +258,7 @@ func (s *Service) share(ctx context.Context, in CopyInput, f found) (_ Info, err
 	c := sharing{s: s, from: in.Source, to: in.Target, version: object.NewVersionID()}
 	defer func() {
 		if err != nil && (f.head.Blocks || f.head.Manifests) {
-			s.hint(hint{Released: blockapi.Released{
+			s.collector.hint(hint{Released: blockapi.Released{
 				Bucket: in.Target.Bucket, Key: in.Target.Key, Version: c.version, Settled: true,
 			}, manifests: f.head.Manifests})
 		}
@@ -269,19 +267,19 @@ func (s *Service) share(ctx context.Context, in CopyInput, f found) (_ Info, err
 		return Info{}, contentGone(err)
 	}
 	f.head.Version, f.head.Modified = c.version, s.written(in.modified)
-	head, row, err := s.encodeRow(in.Target, f.cipher, f.head, f.body)
+	head, row, err := s.sealer.encodeRow(in.Target, f.cipher, f.head, f.body)
 	if err != nil {
 		return Info{}, err
 	}
-	if err := s.writeObject(ctx, in.Target, &head, row, head.Size, in.If); err != nil {
+	if err := s.committer.writeObject(ctx, in.Target, &head, row, head.Size, in.If); err != nil {
 		return Info{}, err
 	}
-	return s.fullInfo(s.made(in.Target, &head), head, f.body), nil
+	return s.describer.fullInfo(s.describer.made(in.Target, &head), head, f.body), nil
 }
 
 // sharing makes a version own blocks that another one has.
 type sharing struct {
-	s        *Service
+	s        *copier
 	from, to Location
 	version  object.VersionID
 	// inPlace repeats the source's own references, which fails if a block is known to be lost.
@@ -371,4 +369,32 @@ func eachOf(ctx context.Context, beside, n int, f func(context.Context, int) err
 		return err
 	}
 	return ctx.Err()
+}
+
+// needsReencryption reports whether a copy must rewrite the content because of encryption. Blocks
+// that Hangar encrypted can be shared with the copy, but inline content and SSE-C content cannot.
+func (s *copier) needsReencryption(in CopyInput, f found) bool {
+	if f.managed && in.Secret == nil {
+		return f.body.Kind == record.Inline
+	}
+	return f.Key != nil || in.Secret != nil || s.sealer.Seals() || in.Metadata.KeyName != ""
+}
+
+// copyReencrypted copies an object by reading its content and writing it again with the target's
+// encryption.
+func (s *copier) copyReencrypted(ctx context.Context, in CopyInput, f found) (Info, error) {
+	a := cmp.Or(in.Checksum, algorithms[f.head.Checksum], CRC64NVME)
+	r, err := s.streamer.open(ctx, in.Source, &f, 0, f.head.Size)
+	if err != nil {
+		return Info{}, contentGone(err)
+	}
+	defer r.Close()
+	if in.Source.object() == in.Target.object() && s.versioning(in.Target.Bucket) == Unversioned {
+		f.head.Tags = f.storedTags
+		in.If.source, in.If.newTags = &f.head, in.ReplaceTags // do not overwrite a concurrent change
+	}
+	return s.putter.Put(ctx, PutInput{
+		Location: in.Target, Body: newHashed(r, f.head.Size, a), Metadata: Metadata(f.body.Metadata),
+		Attributes: in.Attributes, If: in.If, Secret: in.Secret, Modified: in.modified,
+	})
 }

@@ -2,37 +2,13 @@ package objects
 
 import (
 	"bufio"
-	"cmp"
-	"context"
 
+	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
-	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
-
-// unlock checks the SSE-C key, if any, and prepares the object f for reading. unlock and
-// checkUploadClientKey use S3's error messages.
-func (s *Service) unlock(at Location, f *found, secret *clientkey.Key) error {
-	switch lock := f.body.Metadata.Lock; {
-	case secret == nil && lock == "":
-		return s.unseal(at, f)
-	case secret.Matches(lock):
-	case secret == nil:
-		return invalid("The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.")
-	case lock == "":
-		return invalid("The encryption parameters are not applicable to this object.")
-	default:
-		return fault.New(fault.Denied, "Requests specifying Server Side Encryption with Customer provided keys must provide the correct secret key.")
-	}
-	f.cipher = cipher{Key: secret}
-	f.body.Checksum = secret.Mask(f.body.Checksum, f.head.MD5)
-	for i := range f.body.Parts {
-		p := &f.body.Parts[i]
-		p.Checksum = secret.Mask(p.Checksum, p.MD5)
-	}
-	return nil
-}
 
 // checkUploadClientKey checks that a request for a multipart upload has the SSE-C key with which
 // the upload was created.
@@ -80,36 +56,56 @@ func (b *lookaheadBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// needsReencryption reports whether a copy must rewrite the content because of encryption. Blocks
-// that Hangar encrypted can be shared with the copy, but inline content and SSE-C content cannot.
-func (s *Service) needsReencryption(in CopyInput, f found) bool {
-	if f.managed && in.Secret == nil {
-		return f.body.Kind == record.Inline
-	}
-	return f.Key != nil || in.Secret != nil || s.Seals() || in.Metadata.KeyName != ""
+// found is a version of an object, decoded.
+type found struct {
+	row    metaapi.Row // of the object
+	head   record.ObjectHead
+	body   record.ObjectBody
+	latest bool
+	// storedTags are the tags as the row has them, whatever becomes of head.
+	storedTags record.Tags
+	ownMemory  bool // see GetInput.OwnMemory
+	// cipher is what the content is encrypted with; see unlock.
+	cipher
 }
 
-// copyReencrypted copies an object by reading its content and writing it again with the target's
-// encryption.
-func (s *Service) copyReencrypted(ctx context.Context, in CopyInput, f found) (Info, error) {
-	a := cmp.Or(in.Checksum, algorithms[f.head.Checksum], CRC64NVME)
-	r, err := s.open(ctx, in.Source, &f, 0, f.head.Size)
-	if err != nil {
-		return Info{}, contentGone(err)
-	}
-	defer r.Close()
-	if in.Source.object() == in.Target.object() && s.versioning(in.Target.Bucket) == Unversioned {
-		f.head.Tags = f.storedTags
-		in.If.source, in.If.newTags = &f.head, in.ReplaceTags // do not overwrite a concurrent change
-	}
-	return s.Put(ctx, PutInput{
-		Location: in.Target, Body: newHashed(r, f.head.Size, a), Metadata: Metadata(f.body.Metadata),
-		Attributes: in.Attributes, If: in.If, Secret: in.Secret, Modified: in.modified,
-	})
+// cipher is the key that encrypts an object's content: an SSE-C key, a data key that Hangar
+// generated for the object (see package seal), or none.
+type cipher struct {
+	*clientkey.Key
+	// managed is set if Hangar generated the key. With a generated key, clients see the plaintext's
+	// MD5 as usual, and rows store the MD5 masked with a secret pad.
+	managed bool
+	// keyName is the name of the KMS key that wraps the data key, or empty for a root key.
+	keyName string
 }
 
-// isSource reports whether the object is unchanged since it was read as the source of a copy onto
-// itself.
-func (c *WriteConditions) isSource(now *record.ObjectHead) bool {
-	return now != nil && now.Version == c.source.Version && (c.newTags || now.Tags == c.source.Tags)
+// forBlocks returns the cipher for the blocks of the content. Copies of an object share its blocks
+// if Hangar generated the encryption key.
+func (c cipher) forBlocks() blockstream.Cipher {
+	return blockstream.Cipher{Key: c.Key, Shareable: c.managed}
+}
+
+// maskPart returns a part's checksum masked with a secret pad, for storage in a row. If Hangar
+// generated the key, maskPart also masks the part's MD5 in place.
+func (c cipher) maskPart(md5 *[16]byte, of object.ManifestID, sum []byte) []byte {
+	if c.managed {
+		*md5 = [16]byte(c.Mask(md5[:], record.ManifestPlace(of)))
+	}
+	return c.Mask(sum, *md5)
+}
+
+// unmaskPart is the inverse of maskPart.
+func (c cipher) unmaskPart(md5 *[16]byte, of object.ManifestID, sum []byte) []byte {
+	sum = c.Mask(sum, *md5)
+	if c.managed {
+		*md5 = [16]byte(c.Mask(md5[:], record.ManifestPlace(of)))
+	}
+	return sum
+}
+
+// encryptionPlan is the cipher of a new version, and the metadata to store in its row.
+type encryptionPlan struct {
+	cipher
+	metadata record.Metadata
 }

@@ -2,6 +2,12 @@ package objects
 
 import (
 	"errors"
+	"fmt"
+
+	"hangar.example/hangar.git/shared/domain/fault"
+	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/rows/versions"
 )
 
 // Errors that S3 names more precisely than a fault.Kind can. They are wrapped
@@ -64,3 +70,110 @@ const (
 	IfSize
 	IfModifiedAt
 )
+
+// What makes a copy begin anew.
+var (
+	errSourceChanged = errors.New("the source changed during the copy")
+	// errContentGone: content is gone that was the source's when its row was read.
+	errContentGone = errors.New("content is gone")
+)
+
+// contentGone marks an error that says that content is gone.
+func contentGone(err error) error {
+	if fault.Is(err, fault.NotFound) {
+		return fmt.Errorf("%w: %w", errContentGone, err)
+	}
+	return err
+}
+
+func deleteMarker(at Location) error {
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrDeleteMarker}, "version %s of %q", at.VersionID, at.Key)
+}
+
+// checkSize holds a body to the size it announced.
+func checkSize(b Body, size int64) error {
+	if want := b.Size(); want >= 0 && want != size {
+		return invalid("the content does not have the declared size of %d bytes", want)
+	}
+	return nil
+}
+
+func conflict(key string, condition Condition) error {
+	return fault.Wrap(fault.Conflict, &Refusal{Err: ErrConflict, Condition: condition, Key: key}, "%q", key)
+}
+
+// These errors end the write of a replicated version that the object already has.
+var (
+	// errDuplicateReplica means that an earlier request stored the version, so the new content is not
+	// needed.
+	errDuplicateReplica = errors.New("the object has this version")
+	// errAlreadyCommitted means that the current write has already taken effect, but its response was
+	// lost.
+	errAlreadyCommitted = errors.New("the object has this copy")
+)
+
+// errVersionChanged means that another writer replaced, deleted or encrypted the version.
+var errVersionChanged = errors.New("the version has changed")
+
+func noSuchKey(key string) error {
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrNoSuchKey, Key: key}, "%q", key)
+}
+
+func noSuchUpload(upload object.VersionID) error {
+	id := upload.String()
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrNoSuchUpload, Upload: id}, "upload %s", id)
+}
+
+// unfulfilled says which condition does not hold.
+func unfulfilled(condition Condition) error {
+	return fault.Wrap(fault.Precondition, &Refusal{Err: ErrCondition, Condition: condition}, "of the object")
+}
+
+// tooLarge refuses what has more bytes than S3 allows.
+func tooLarge(size, most int64) error {
+	return fault.Wrap(fault.Invalid, &Refusal{Err: ErrEntityTooLarge, Size: size, Limit: most}, "%d bytes; at most %d", size, most)
+}
+
+func invalid(msg string, args ...any) error { return fault.New(fault.Invalid, msg, args...) }
+
+func checkKey(key string) error {
+	if !object.ValidKey(key) {
+		return invalid("object keys are 1 to %d bytes of UTF-8", object.MaxKeyBytes)
+	}
+	return nil
+}
+
+// checkNew refuses a key or metadata that could be written but not read.
+func checkNew(key string, m Metadata) error {
+	if err := checkKey(key); err != nil {
+		return err
+	}
+	return record.Metadata(m).Check()
+}
+
+// translateVersionError converts errors of package versions into this package's errors.
+func translateVersionError(at Location, err error) error {
+	if errors.Is(err, versions.ErrNoSuchVersion) {
+		return noSuchVersion(at)
+	}
+	return err
+}
+
+// errNoChange aborts an update that would leave the row unchanged.
+var errNoChange = errors.New("there is nothing to change")
+
+// CheckVersion returns an error if id is not a well-formed version id.
+func CheckVersion(id string) error {
+	if _, ok := record.ParseVersionName(id); !ok {
+		return invalidVersion(id)
+	}
+	return nil
+}
+
+func invalidVersion(id string) error {
+	return fault.Wrap(fault.Invalid, &Refusal{Err: ErrInvalidVersion, Version: id}, "Invalid version id specified")
+}
+
+func noSuchVersion(at Location) error {
+	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrNoSuchVersion, Key: at.Key, Version: at.VersionID}, "version %s of %q", at.VersionID, at.Key)
+}

@@ -9,27 +9,22 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// found is a version of an object, decoded.
-type found struct {
-	row    metaapi.Row // of the object
-	head   record.ObjectHead
-	body   record.ObjectBody
-	latest bool
-	// storedTags are the tags as the row has them, whatever becomes of head.
-	storedTags record.Tags
-	ownMemory  bool // see GetInput.OwnMemory
-	// cipher is what the content is encrypted with; see unlock.
-	cipher
+// reader finds versions and opens their content.
+type reader struct {
+	*storage
+	sealer    *sealer
+	describer *describer
+	checker   *checker
+	streamer  *streamer
 }
 
 // find reads an object, or the version of it that at names. With an error about a delete
 // marker the head is that.
-func (s *Service) find(ctx context.Context, at Location) (found, error) {
+func (s *reader) find(ctx context.Context, at Location) (found, error) {
 	return s.findBy(ctx, at, (*record.Object).Body)
 }
 
@@ -37,7 +32,7 @@ func (s *Service) find(ctx context.Context, at Location) (found, error) {
 type decodeBody func(*record.Object) (record.ObjectBody, error)
 
 // findBy is find for those who need no more than decode reads.
-func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f found, err error) {
+func (s *reader) findBy(ctx context.Context, at Location, decode decodeBody) (f found, err error) {
 	if err := checkKey(at.Key); err != nil {
 		return f, err
 	}
@@ -50,20 +45,20 @@ func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f
 		err = invalidVersion(at.VersionID)
 	}
 	if errors.Is(err, versions.ErrNoSuchVersion) {
-		return f, cmp.Or(s.authorize(ctx, at, nil), noSuchVersion(at))
+		return f, cmp.Or(s.checker.authorize(ctx, at, nil), noSuchVersion(at))
 	}
 	if err != nil {
 		return f, err
 	}
 	if v == nil {
-		return f, cmp.Or(s.authorize(ctx, at, nil), noSuchKey(at.Key))
+		return f, cmp.Or(s.checker.authorize(ctx, at, nil), noSuchKey(at.Key))
 	}
-	if err := s.authorize(ctx, at, &v.ObjectHead); err != nil {
+	if err := s.checker.authorize(ctx, at, &v.ObjectHead); err != nil {
 		return f, err
 	}
 	f = found{row: v.Row, head: v.ObjectHead, latest: v.Latest, storedTags: v.Tags}
 	// Policies judge by tags: a version whose tags do not open is no version without tags.
-	if _, err := s.openTags(at.Bucket, v.Tags); err != nil {
+	if _, err := s.sealer.openTags(at.Bucket, v.Tags); err != nil {
 		return found{}, err
 	}
 	switch {
@@ -77,36 +72,15 @@ func (s *Service) findBy(ctx context.Context, at Location, decode decodeBody) (f
 	return f, err
 }
 
-func deleteMarker(at Location) error {
-	return fault.Wrap(fault.NotFound, &Refusal{Err: ErrDeleteMarker}, "version %s of %q", at.VersionID, at.Key)
-}
-
-// info is what clients are told of what was found.
-func (s *Service) info(at Location, f found) Info {
-	if f.head.Version.IsZero() {
-		return Info{}
-	}
-	if at.VersionID = ""; s.versioning(at.Bucket).Visible() {
-		at.VersionID = f.head.Name().String()
-	}
-	info := s.fullInfo(at, f.head, f.body)
-	info.Sealed = info.Sealed || f.managed
-	if f.Key == nil && (info.Metadata.Encrypted() || info.Sealed) {
-		info.Checksum.Value = nil
-	}
-	info.Latest, info.DeleteMarker = f.latest, f.head.Marker
-	return info
-}
-
 // Head implements Store.
-func (s *Service) Head(ctx context.Context, at Location) (Info, error) {
+func (s *reader) Head(ctx context.Context, at Location) (Info, error) {
 	f, err := s.findBy(ctx, at, (*record.Object).Summary)
-	return s.info(at, f), err
+	return s.describer.info(at, f), err
 }
 
 // Get implements Store. With ErrNotModified, a failed condition or a delete marker the
 // Info is filled in all the same: the answer tells of it.
-func (s *Service) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, error) {
+func (s *reader) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, error) {
 	return s.get(ctx, in, func(info *Info, body record.ObjectBody) error {
 		if err := in.If.check(*info, s.now()); err != nil {
 			return err
@@ -125,7 +99,7 @@ func (s *Service) Get(ctx context.Context, in GetInput) (Info, io.ReadCloser, er
 
 // get reads an object's row, and calls choose to check the preconditions and select a byte range.
 // Unless in.HeadOnly is set, get returns a reader for that range.
-func (s *Service) get(ctx context.Context, in GetInput, choose func(*Info, record.ObjectBody) error) (Info, io.ReadCloser, error) {
+func (s *reader) get(ctx context.Context, in GetInput, choose func(*Info, record.ObjectBody) error) (Info, io.ReadCloser, error) {
 	at, decode := in.Location, (*record.Object).Body
 	if in.HeadOnly && !in.AllParts && in.PartNumber == 0 {
 		decode = (*record.Object).Summary
@@ -136,9 +110,9 @@ func (s *Service) get(ctx context.Context, in GetInput, choose func(*Info, recor
 	for attempt := 1; ; attempt++ {
 		f, err := s.findBy(ctx, at, decode)
 		if err == nil {
-			err = s.unlock(at, &f, in.Secret)
+			err = s.sealer.unlock(at, &f, in.Secret)
 		}
-		info := s.info(at, f)
+		info := s.describer.info(at, f)
 		if err != nil {
 			return info, nil, err
 		}
@@ -146,7 +120,7 @@ func (s *Service) get(ctx context.Context, in GetInput, choose func(*Info, recor
 			return info, nil, err
 		}
 		f.ownMemory = in.OwnMemory
-		r, err := s.open(ctx, at, &f, info.Offset, info.Length)
+		r, err := s.streamer.open(ctx, at, &f, info.Offset, info.Length)
 		if err == nil {
 			return info, r, nil
 		}

@@ -14,11 +14,14 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
-// MaxListed is the most entries of a page of any listing.
-const MaxListed = 1000
+// lister lists objects, versions and multipart uploads.
+type lister struct {
+	*storage
+	describer *describer
+}
 
 // List implements Store.
-func (s *Service) List(ctx context.Context, in ListInput) (Listing, error) {
+func (s *lister) List(ctx context.Context, in ListInput) (Listing, error) {
 	if in.Limit <= 0 {
 		return Listing{}, nil
 	}
@@ -46,7 +49,7 @@ func (s *Service) List(ctx context.Context, in ListInput) (Listing, error) {
 		if err != nil {
 			return Listing{}, err
 		}
-		out.Objects = append(out.Objects, s.headInfo(Location{Bucket: in.Bucket, Key: e.Key}, head))
+		out.Objects = append(out.Objects, s.describer.headInfo(Location{Bucket: in.Bucket, Key: e.Key}, head))
 	}
 	return out, nil
 }
@@ -64,7 +67,7 @@ func beyond(marker, prefix, delimiter string) string {
 
 // ListUploads implements Store. Rows have the uploads of a key in the order of their
 // ids, which is chance; clients get them in the order in which they began.
-func (s *Service) ListUploads(ctx context.Context, in ListUploadsInput) (UploadListing, error) {
+func (s *lister) ListUploads(ctx context.Context, in ListUploadsInput) (UploadListing, error) {
 	if in.Limit <= 0 {
 		return UploadListing{}, nil
 	}
@@ -97,7 +100,7 @@ func (s *Service) ListUploads(ctx context.Context, in ListUploadsInput) (UploadL
 var afterAllUploads = strings.Repeat("\xff", len(object.VersionID{})+1)
 
 // restOfKey lists the uploads of the marker's key that began after the marker.
-func (s *Service) restOfKey(ctx context.Context, in ListUploadsInput) (out UploadListing, err error) {
+func (s *lister) restOfKey(ctx context.Context, in ListUploadsInput) (out UploadListing, err error) {
 	if in.AfterKey == "" || in.AfterUpload == "" {
 		return out, nil
 	}
@@ -120,7 +123,7 @@ var ErrUploadMarker = errors.New("no upload of this key")
 // uploadMarker finds the upload that a listing goes on after. One that has ended
 // since has left no time: then the key is listed from its first upload. Who ends
 // what is listed misses none, and gets to the end.
-func (s *Service) uploadMarker(ctx context.Context, at Location, text string) (after Upload, err error) {
+func (s *lister) uploadMarker(ctx context.Context, at Location, text string) (after Upload, err error) {
 	after.Key = at.Key
 	id, err := object.ParseVersionID(text)
 	if err != nil {
@@ -140,7 +143,7 @@ func (s *Service) uploadMarker(ctx context.Context, at Location, text string) (a
 
 // addUploads adds a page of rows. Of the key that it ends in there may be more, and
 // then those that began first need not be on it.
-func (s *Service) addUploads(ctx context.Context, bucket object.BucketID, out *UploadListing, page metaapi.Page) error {
+func (s *lister) addUploads(ctx context.Context, bucket object.BucketID, out *UploadListing, page metaapi.Page) error {
 	out.More = page.More
 	for _, e := range page.Entries {
 		if e.Prefix {
@@ -181,7 +184,7 @@ func (l *UploadListing) goOn() {
 
 // uploadsOf returns the first uploads of a key, limit at most, that began after one
 // of them.
-func (s *Service) uploadsOf(ctx context.Context, bucket object.BucketID, after Upload, limit int) (first []Upload, err error) {
+func (s *lister) uploadsOf(ctx context.Context, bucket object.BucketID, after Upload, limit int) (first []Upload, err error) {
 	r := metaapi.Range{Table: metaapi.Uploads, Bucket: bucket, Key: after.Key, FromKey: after.Key, Limit: metaapi.MaxScanLimit}
 	for {
 		page, err := s.rows.Scan(ctx, r)

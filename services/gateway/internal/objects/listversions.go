@@ -14,7 +14,7 @@ const listedAtOnce = 64
 
 // ListVersions implements Store. A scan yields each object's latest version and its number of older
 // versions. Only objects with older versions that fit into the page need a further read.
-func (s *Service) ListVersions(ctx context.Context, in ListVersionsInput) (VersionListing, error) {
+func (s *lister) ListVersions(ctx context.Context, in ListVersionsInput) (VersionListing, error) {
 	if in.Limit <= 0 {
 		return VersionListing{}, nil
 	}
@@ -42,7 +42,7 @@ func (s *Service) ListVersions(ctx context.Context, in ListVersionsInput) (Versi
 
 // restOfVersions resumes a listing within one object: it lists the versions of the key marker's
 // object that are older than the version id marker.
-func (s *Service) restOfVersions(ctx context.Context, in ListVersionsInput) (out VersionListing, err error) {
+func (s *lister) restOfVersions(ctx context.Context, in ListVersionsInput) (out VersionListing, err error) {
 	if in.AfterKey == "" || in.AfterVersion == "" {
 		return out, nil
 	}
@@ -68,10 +68,10 @@ func (s *Service) restOfVersions(ctx context.Context, in ListVersionsInput) (out
 
 // appendVersions appends versions of one object to a listing. The parameter `first` is true if the
 // given versions begin with the object's latest version.
-func (s *Service) appendVersions(l *VersionListing, at Location, heads []record.ObjectHead, first bool) {
+func (s *lister) appendVersions(l *VersionListing, at Location, heads []record.ObjectHead, first bool) {
 	for i := range heads {
 		at.VersionID = heads[i].Name().String()
-		info := s.headInfo(at, heads[i])
+		info := s.describer.headInfo(at, heads[i])
 		info.Latest, info.DeleteMarker = first && i == 0, heads[i].Marker
 		l.Versions = append(l.Versions, info)
 		l.NextKey, l.NextVersion = at.Key, at.VersionID
@@ -82,7 +82,7 @@ func (s *Service) appendVersions(l *VersionListing, at Location, heads []record.
 }
 
 // addVersions appends the versions of the objects in a scanned page, until the listing is full.
-func (s *Service) addVersions(ctx context.Context, in ListVersionsInput, out *VersionListing, page metaapi.Page) error {
+func (s *lister) addVersions(ctx context.Context, in ListVersionsInput, out *VersionListing, page metaapi.Page) error {
 	room := in.Limit - len(out.Versions)
 	heads := make([][]record.ObjectHead, len(page.Entries))
 	more := make([]bool, len(page.Entries))

@@ -63,7 +63,7 @@ func TestAPartIsWrittenInTwoSteps(t *testing.T) {
 func TestPartOfAnUploadThatEndedElsewhere(t *testing.T) {
 	w := newWorld(t)
 	id := w.create(t, "k")
-	other := New(w.rows, w.blocks, slog.New(slog.DiscardHandler), w.cfg)
+	other := New(w.rows, w.blocks, slog.New(slog.DiscardHandler), w.cfg).For(Internal())
 	if err := other.AbortUpload(t.Context(), w.at("k"), id); err != nil {
 		t.Fatal(err)
 	}

@@ -11,11 +11,20 @@ import (
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/services/internal/pointintime"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
 )
+
+// rewinder rewinds and clones buckets.
+type rewinder struct {
+	*storage
+	fence     *fence
+	sealer    *sealer
+	reader    *reader
+	committer *committer
+	copier    *copier
+}
 
 const (
 	// pointInTimeWorkers is the number of objects in progress, whose writes share disk syncs.
@@ -26,15 +35,15 @@ const (
 
 // pointInTime rewinds or clones the objects of one page.
 type pointInTime struct {
-	*Service
+	*rewinder
 	pointintime.Request
 	historyStart func(key string, now time.Time) time.Time
 }
 
 // PointInTime rewinds or clones one page of a bucket. historyStart returns the time since which the
 // bucket's settings have kept all versions of a key. An object that fails does not end the page.
-func (s *Service) PointInTime(ctx context.Context, r pointintime.Request, historyStart func(key string, now time.Time) time.Time) (out pointintime.Page, err error) {
-	ctx, cancel := context.WithTimeout(events.On(ctx, &events.Occasion{Event: events.Copy}), pointintime.Timeout)
+func (s *rewinder) PointInTime(ctx context.Context, r pointintime.Request, historyStart func(key string, now time.Time) time.Time) (out pointintime.Page, err error) {
+	ctx, cancel := context.WithTimeout(ctx, pointintime.Timeout)
 	defer cancel()
 	page, err := s.rows.Scan(ctx, metaapi.Range{
 		Table: metaapi.Objects, Bucket: r.Bucket, Prefix: r.Prefix, FromKey: r.After, FromExcluded: r.After != "", Limit: MaxListed,
@@ -120,7 +129,7 @@ func (p pointInTime) rewind(ctx context.Context, at Location) (ledger.Outcome, e
 	if err != nil || p.DryRun || outcome.Status != ledger.Done || outcome == pointintime.Unchanged {
 		return outcome, err
 	}
-	leave, err := p.admit(at.Bucket)
+	leave, err := p.fence.admit(at.Bucket)
 	if err != nil {
 		return outcome, err
 	}
@@ -129,7 +138,7 @@ func (p pointInTime) rewind(ctx context.Context, at Location) (ledger.Outcome, e
 	if err := p.applyDefaultRetention(at, &defaults); err != nil {
 		return outcome, err
 	}
-	_, err = p.change(ctx, at, func(c *versions.Change) error {
+	_, err = p.committer.change(ctx, at, func(c *versions.Change) error {
 		switch now := c.Latest(); {
 		case now == nil || now.Place() != state.Latest.Place():
 			return errVersionChanged
@@ -166,7 +175,7 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 			at.VersionID = state.Then.Name().String()
 		}
 	}
-	f, err := p.find(ctx, at)
+	f, err := p.reader.find(ctx, at)
 	switch {
 	case errors.Is(err, ErrNoSuchKey):
 		return none, nil
@@ -187,23 +196,23 @@ func (p pointInTime) clone(ctx context.Context, at Location) (none ledger.Outcom
 func (p pointInTime) cloneVersion(ctx context.Context, at Location, f found) (err error) {
 	in := CopyInput{Source: at, Target: Location{Bucket: p.Clone, Key: at.Key}, If: WriteConditions{IfNoneMatchAny: true}, modified: f.head.Modified}
 	if f.head.Blocks { // a resumed clone must not reference all blocks again
-		if err := p.foreseeCopy(ctx, in, f.head.Size); err != nil {
+		if err := p.copier.foreseeCopy(ctx, in, f.head.Size); err != nil {
 			return err
 		}
 	}
-	if err := p.unseal(at, &f); err != nil {
+	if err := p.sealer.unseal(at, &f); err != nil {
 		return err
 	}
-	if in.Tags, err = p.openTags(at.Bucket, f.head.Tags); err != nil {
+	if in.Tags, err = p.sealer.openTags(at.Bucket, f.head.Tags); err != nil {
 		return err
 	}
-	if f.head.Attributes, err = p.encodeAttributes(p.Clone, in.Attributes); err != nil {
+	if f.head.Attributes, err = p.sealer.encodeAttributes(p.Clone, in.Attributes); err != nil {
 		return err
 	}
-	if p.needsReencryption(in, f) {
-		_, err = p.copyReencrypted(ctx, in, f)
+	if p.copier.needsReencryption(in, f) {
+		_, err = p.copier.copyReencrypted(ctx, in, f)
 	} else {
-		_, err = p.share(ctx, in, f)
+		_, err = p.copier.share(ctx, in, f)
 	}
 	return err
 }

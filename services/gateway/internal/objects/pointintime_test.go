@@ -26,7 +26,7 @@ type timeline struct {
 }
 
 func newTimeline(t *testing.T, w *world) *timeline {
-	w.versions.Gaps = func() bool { return true }
+	w.storage.versions.Gaps = func() bool { return true }
 	return &timeline{world: w, t: t}
 }
 

@@ -8,9 +8,15 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
+// quotas enforces bucket quotas.
+type quotas struct {
+	*storage
+	ledger *quota.Ledger
+}
+
 // Used counts what a bucket's quota is about: its objects with all their versions, and the
 // bytes of these and of the parts of unfinished uploads, which take as much room.
-func (s *Service) Used(ctx context.Context, b object.BucketID) (quota.Amount, error) {
+func (s *quotas) Used(ctx context.Context, b object.BucketID) (quota.Amount, error) {
 	objects, err := s.rows.Counters(ctx, metaapi.Objects, b)
 	if err != nil {
 		return quota.Amount{}, err
@@ -26,16 +32,8 @@ func (s *Service) Used(ctx context.Context, b object.BucketID) (quota.Amount, er
 	return quota.Amount{Objects: objects.Count, Bytes: objects.Bytes + parts.Bytes}, err
 }
 
-// limits of a bucket.
-func (s *Service) limits(b object.BucketID) quota.Limits {
-	if s.cfg.Limits == nil {
-		return quota.Limits{}
-	}
-	return s.cfg.Limits(b)
-}
-
 // growth is what a write of size bytes over a row adds to the bucket.
-func (s *Service) growth(key metaapi.RowKey, limits quota.Limits, size int64) quota.Write {
+func (s *quotas) growth(key metaapi.RowKey, limits quota.Limits, size int64) quota.Write {
 	most := quota.Amount{Bytes: size}
 	if key.Table == metaapi.Objects {
 		most.Objects = 1
@@ -58,7 +56,7 @@ func (s *Service) growth(key metaapi.RowKey, limits quota.Limits, size int64) qu
 
 // reserve lets a write of size bytes over a row in, if the bucket's quota has
 // room for what it adds. done must follow the write.
-func (s *Service) reserve(ctx context.Context, key metaapi.RowKey, size int64) (done func(), err error) {
+func (s *quotas) reserve(ctx context.Context, key metaapi.RowKey, size int64) (done func(), err error) {
 	limits := s.limits(key.Bucket)
 	if limits.None() {
 		return func() {}, nil
@@ -68,7 +66,7 @@ func (s *Service) reserve(ctx context.Context, key metaapi.RowKey, size int64) (
 
 // foresee refuses a write early that reserve would refuse now. A negative size
 // is one that is not known.
-func (s *Service) foresee(ctx context.Context, key metaapi.RowKey, size int64) error {
+func (s *quotas) foresee(ctx context.Context, key metaapi.RowKey, size int64) error {
 	limits := s.limits(key.Bucket)
 	if limits.None() {
 		return nil

@@ -126,7 +126,7 @@ func TestQuotaOverTwoGateways(t *testing.T) {
 	one := limited(t, limit, 1<<40)
 	two := New(one.rows, one.blocks, one.log, one.cfg)
 	var all sync.WaitGroup
-	for g, s := range []*Service{one.Service, two} {
+	for g, s := range []Store{one.Session, two.For(Internal())} {
 		for w := range writers {
 			all.Go(func() {
 				for i := 0; ; i++ {

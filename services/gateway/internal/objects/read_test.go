@@ -103,8 +103,8 @@ func TestLostBlocks(t *testing.T) {
 		}
 		r.Close()
 	}
-	if w.streams.InUse() != 0 {
-		t.Errorf("%d blocks held", w.streams.InUse())
+	if w.storage.streams.InUse() != 0 {
+		t.Errorf("%d blocks held", w.storage.streams.InUse())
 	}
 }
 
@@ -154,8 +154,8 @@ func TestReaderCloseAndCancel(t *testing.T) {
 		}
 		cancel()
 	}
-	if w.streams.InUse() != 0 {
-		t.Errorf("%d blocks held", w.streams.InUse())
+	if w.storage.streams.InUse() != 0 {
+		t.Errorf("%d blocks held", w.storage.streams.InUse())
 	}
 }
 

@@ -18,10 +18,19 @@ import (
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
+// reencrypter encrypts versions that were stored in plaintext.
+type reencrypter struct {
+	*storage
+	fence     *fence
+	sealer    *sealer
+	collector *collector
+	streamer  *streamer
+}
+
 // reencryption encrypts one object version that was stored in plaintext: see SealOld. A
 // reencryption is not safe for concurrent use.
 type reencryption struct {
-	s        *Service
+	s        *reencrypter
 	at       Location
 	throttle func(context.Context) error
 
@@ -74,7 +83,7 @@ func (j *reencryption) rewrite(ctx context.Context, plain record.ObjectBody, ver
 	if err != nil {
 		return err
 	}
-	head, row, err := j.s.encodeRow(j.at, as, head, body)
+	head, row, err := j.s.sealer.encodeRow(j.at, as, head, body)
 	if err == nil {
 		err = j.verify(ctx, head, row, plain, r.sum.Sum(nil))
 	}
@@ -106,7 +115,7 @@ func (j *reencryption) writeParts(ctx context.Context, as cipher, head *record.O
 	for i := range body.Parts {
 		p := &body.Parts[i]
 		err := j.withWriter(ctx, head.Version, p.Number, as, func(w *blockstream.Writer) error {
-			part, err := j.s.writePart(ctx, w, as, withLookahead(newHashed(io.LimitReader(r, p.Manifest.Size), p.Manifest.Size, ""), as))
+			part, err := j.s.streamer.writePart(ctx, w, as, withLookahead(newHashed(io.LimitReader(r, p.Manifest.Size), p.Manifest.Size, ""), as))
 			p.Manifest, head.Blocks = part.Manifest, head.Blocks || part.Blocks
 			return err
 		})
@@ -120,7 +129,7 @@ func (j *reencryption) writeParts(ctx context.Context, as cipher, head *record.O
 // withWriter calls the given function with a new block writer, and then writes a claim row, which
 // protects the new blocks from garbage collection until the commit.
 func (j *reencryption) withWriter(ctx context.Context, version object.VersionID, part int, as cipher, write func(*blockstream.Writer) error) error {
-	w := j.s.newWriter(ctx, j.at, version, part, as)
+	w := j.s.streamer.newWriter(ctx, j.at, version, part, as)
 	if j.owners = append(j.owners, w.Owner()); len(j.owners) == 1 {
 		j.claimed = j.s.cfg.Now()
 	}
@@ -160,7 +169,7 @@ func (j *reencryption) verify(ctx context.Context, head record.ObjectHead, row [
 	if f.body, err = record.DecodeObjectBody(head, row); err != nil {
 		return err
 	}
-	if err := j.s.unseal(j.at, &f); err != nil {
+	if err := j.s.sealer.unseal(j.at, &f); err != nil {
 		return err
 	}
 	r, err := j.read(ctx, f)
@@ -188,7 +197,7 @@ func (j *reencryption) verify(ctx context.Context, head record.ObjectHead, row [
 func (j *reencryption) cleanUp(ctx context.Context) {
 	for _, o := range j.owners {
 		clean, done := cleanupContext(ctx)
-		err := j.s.streams.Unclaim(clean, o)
+		err := j.s.internal.streams.Unclaim(clean, o)
 		if done(); err != nil {
 			j.s.logCleanup(ctx, "cannot remove the claims of an encrypted version; they will expire", err)
 			break
@@ -199,7 +208,7 @@ func (j *reencryption) cleanUp(ctx context.Context) {
 		lost = j.replaced
 	}
 	for _, o := range lost {
-		j.s.hint(hint{Released: blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: o.Manifest}, manifests: true})
+		j.s.collector.hint(hint{Released: blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: o.Manifest}, manifests: true})
 	}
 }
 
@@ -216,7 +225,7 @@ type throttledReader struct {
 }
 
 func (j *reencryption) read(ctx context.Context, f found) (*throttledReader, error) {
-	r, err := j.s.open(ctx, j.at, &f, 0, f.head.Size)
+	r, err := j.s.streamer.open(ctx, j.at, &f, 0, f.head.Size)
 	if err != nil {
 		return nil, contentGone(err)
 	}

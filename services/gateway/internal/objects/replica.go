@@ -15,39 +15,17 @@ import (
 	"hangar.example/hangar.git/shared/rows/versions"
 )
 
-// Replica describes a version that another store replicates to Hangar. See docs/adr/0042.
-type Replica struct {
-	// ID is the version's id in both stores.
-	ID record.VersionName
-	// Modified is the modification time of the source version.
-	Modified time.Time
-	// Order is the source version's position among the object's versions (its serial), for ids that
-	// contain no serial. If Order is 0, the modification time orders the version.
-	Order uint64
-	// ETag is the source version's ETag without quotes, or empty if the source does not send it.
-	ETag    string
-	Changed record.Stamps
-	versions.Warrant
-	// Imported marks a one-time copy by `hangar import`. An imported version counts as written
-	// locally, and not as a replica. When a multipart upload is completed, the field ID is set only
-	// for imports.
-	Imported bool
-	// MayPurge is set if the sender of a delete marker also has permission to remove versions.
-	MayPurge bool
+// replicaReceiver applies the changes that another store replicates to this one.
+type replicaReceiver struct {
+	*settings
+	fence     *fence
+	sealer    *sealer
+	describer *describer
+	committer *committer
 }
 
 // ErrOtherVersion means that the object already has a different version with the replica's id.
 var ErrOtherVersion = versions.ErrOtherVersion
-
-// These errors end the write of a replicated version that the object already has.
-var (
-	// errDuplicateReplica means that an earlier request stored the version, so the new content is not
-	// needed.
-	errDuplicateReplica = errors.New("the object has this version")
-	// errAlreadyCommitted means that the current write has already taken effect, but its response was
-	// lost.
-	errAlreadyCommitted = errors.New("the object has this copy")
-)
 
 // withIdentity returns the given attributes with the replica's version id, its order among the
 // versions, and the timestamps of its attribute changes.
@@ -79,53 +57,9 @@ func parseETag(text string) (md5 [16]byte, parts int, ok bool) {
 	return [16]byte(sum), parts, etag([16]byte(sum), parts) == text
 }
 
-// checkReplicasAllowed rejects replicated versions unless versioning is enabled and every process
-// can decode them. Without versioning, a replicated version would replace other versions.
-func (s *Service) checkReplicasAllowed(at Location) error {
-	if err := checkKey(at.Key); err != nil {
-		return err
-	}
-	if s.versioning(at.Bucket) != Enabled {
-		return invalid("Replicas need a bucket with versioning enabled.")
-	}
-	if s.cfg.Replicas != nil {
-		return s.cfg.Replicas()
-	}
-	return nil
-}
-
-// putReplica stores a replica. A version that is sent again needs no space, so it is accepted even
-// if the bucket's quota is exhausted.
-func (s *Service) putReplica(ctx context.Context, in PutInput) (Info, error) {
-	if err := s.checkReplicasAllowed(in.Location); err != nil {
-		return Info{}, err
-	}
-	if in.Secret != nil {
-		return Info{}, invalid("A replica cannot be encrypted with a customer-provided key.")
-	}
-	in.If.replica = in.Replica
-	info, refusal := s.put(ctx, in)
-	copied := errors.Is(refusal, errDuplicateReplica)
-	if !copied && !fault.Is(refusal, fault.QuotaExceeded) {
-		return info, refusal
-	}
-	attributes, err := s.encodeAttributes(in.Bucket, in.Attributes)
-	if err != nil {
-		return Info{}, err
-	}
-	head := record.ObjectHead{Size: in.Body.Size(), Attributes: in.Replica.withIdentity(attributes)}
-	if copied {
-		head.MD5 = in.Body.MD5()
-	}
-	if info, err = s.mergeDuplicate(ctx, in.Location, head, in.Replica); err != nil && !copied {
-		return Info{}, refusal
-	}
-	return info, err
-}
-
 // completeReplica marks the new version as a replica if its multipart upload was created by a
 // replication request.
-func (s *Service) completeReplica(in *CompleteInput, head *record.ObjectHead) error {
+func (s *replicaReceiver) completeReplica(in *CompleteInput, head *record.ObjectHead) error {
 	switch r := in.Replica; {
 	case r != nil && r.Imported && (!head.Replica || head.Given != r.ID): // an import resumes uploads that it finds, which may be for another version
 		return invalid("The upload is not that of version %s.", r.ID)
@@ -139,37 +73,10 @@ func (s *Service) completeReplica(in *CompleteInput, head *record.ObjectHead) er
 	return s.checkReplicasAllowed(in.Location)
 }
 
-// insert adds a replica to the versions of its object, and updates *head to the stored value.
-// Errors: errDuplicateReplica.
-func (s *Service) insert(ctx context.Context, at Location, head *record.ObjectHead, body []byte, cond WriteConditions) error {
-	head.Apart = true
-	if err := s.applyDefaultRetention(at, head); err != nil {
-		return err
-	}
-	var arrived record.ObjectHead
-	err := s.addVersion(ctx, at, head, body, cond, func(c *versions.Change) error {
-		found, err := c.Original(head)
-		switch {
-		case err != nil:
-			return err
-		case found == nil:
-			return c.Insert(*head, body)
-		case found.Version != head.Version:
-			return errDuplicateReplica
-		}
-		arrived = *found
-		return errAlreadyCommitted
-	})
-	if errors.Is(err, errAlreadyCommitted) {
-		*head, err = arrived, nil
-	}
-	return err
-}
-
 // mergeDuplicate handles a replicated version that the object already has. The stored content is
 // kept, and newer tags and locks are merged. The parameter `sent` holds the replica's version id
 // and the MD5 of its content.
-func (s *Service) mergeDuplicate(ctx context.Context, at Location, sent record.ObjectHead, r *Replica) (Info, error) {
+func (s *replicaReceiver) mergeDuplicate(ctx context.Context, at Location, sent record.ObjectHead, r *Replica) (Info, error) {
 	ofContent := etag(sent.MD5, sent.Parts)
 	r.setOrigin(&sent)
 	return s.merge(ctx, at, sent.Attributes, r.Warrant, func(c *versions.Change) (*record.ObjectHead, error) {
@@ -180,7 +87,7 @@ func (s *Service) mergeDuplicate(ctx context.Context, at Location, sent record.O
 		if found == nil {
 			return nil, fault.New(fault.Unavailable, "version %s of %q was deleted meanwhile", sent.Name(), at.Key)
 		}
-		have, err := s.etag(found)
+		have, err := s.sealer.etag(found)
 		if err == nil && (found.Marker || found.Size != sent.Size || have != r.ETag && have != ofContent) {
 			err = otherVersion(at, sent.Name())
 		}
@@ -194,9 +101,9 @@ func otherVersion(at Location, id record.VersionName) error {
 
 // merge applies the source store's tags and locks to a local version, if they are newer than the
 // local values. The given callback selects the version.
-func (s *Service) merge(ctx context.Context, at Location, theirs record.Attributes, w versions.Warrant, find func(*versions.Change) (*record.ObjectHead, error)) (Info, error) {
+func (s *replicaReceiver) merge(ctx context.Context, at Location, theirs record.Attributes, w versions.Warrant, find func(*versions.Change) (*record.ObjectHead, error)) (Info, error) {
 	var head record.ObjectHead
-	_, err := s.change(ctx, at, func(c *versions.Change) error {
+	_, err := s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := find(c)
 		if err != nil {
 			return err
@@ -211,19 +118,19 @@ func (s *Service) merge(ctx context.Context, at Location, theirs record.Attribut
 	if err != nil && !errors.Is(err, errNoChange) {
 		return Info{}, err
 	}
-	return s.headInfo(s.made(at, &head), head), nil
+	return s.describer.headInfo(s.describer.made(at, &head), head), nil
 }
 
 // AlterReplica implements Store.
-func (s *Service) AlterReplica(ctx context.Context, at Location, r Replica, with Attributes) (Info, error) {
+func (s *replicaReceiver) AlterReplica(ctx context.Context, at Location, r Replica, with Attributes) (Info, error) {
 	if err := s.checkReplicasAllowed(at); err != nil {
 		return Info{}, err
 	}
-	theirs, err := s.encodeAttributes(at.Bucket, with)
+	theirs, err := s.sealer.encodeAttributes(at.Bucket, with)
 	if err != nil {
 		return Info{}, err
 	}
-	leave, err := s.admit(at.Bucket)
+	leave, err := s.fence.admit(at.Bucket)
 	if err != nil {
 		return Info{}, err
 	}
@@ -246,17 +153,17 @@ func (r *Replica) sameTime(h *record.ObjectHead) bool {
 }
 
 // DeleteReplica implements Store.
-func (s *Service) DeleteReplica(ctx context.Context, at Location, r Replica, marker bool) (Deleted, error) {
+func (s *replicaReceiver) DeleteReplica(ctx context.Context, at Location, r Replica, marker bool) (Deleted, error) {
 	if err := s.checkReplicasAllowed(at); err != nil {
 		return Deleted{}, err
 	}
-	leave, err := s.admit(at.Bucket)
+	leave, err := s.fence.admit(at.Bucket)
 	if err != nil {
 		return Deleted{}, err
 	}
 	defer leave()
 	done := Deleted{VersionID: r.ID.String()}
-	_, err = s.change(ctx, at, func(c *versions.Change) error {
+	_, err = s.committer.change(ctx, at, func(c *versions.Change) error {
 		found, err := c.Find(r.ID)
 		if err != nil && !errors.Is(err, versions.ErrNoSuchVersion) {
 			return err
@@ -299,22 +206,4 @@ func (r *Replica) insertMarker(c *versions.Change, at Location) error {
 		return otherVersion(at, r.ID)
 	}
 	return errNoChange
-}
-
-// stampChanges records when each altered attribute changed, so that replicating stores can tell
-// which value is newer.
-func (s *Service) stampChanges(at Location, a *record.Attributes, to Alteration) {
-	if !s.versioning(at.Bucket).Visible() || s.cfg.Replicas != nil && s.cfg.Replicas() != nil {
-		return
-	}
-	now := uint64(s.cfg.Now().UnixMicro())
-	if to.Tags != nil {
-		a.Changed.Tags = max(now, a.Changed.Tags+1)
-	}
-	if to.Retention != nil {
-		a.Changed.Retention = max(now, a.Changed.Retention+1)
-	}
-	if to.Hold != nil {
-		a.Changed.Hold = max(now, a.Changed.Hold+1)
-	}
 }

@@ -4,56 +4,20 @@ import (
 	"cmp"
 	"slices"
 
-	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/services/gateway/internal/clientkey"
 	"hangar.example/hangar.git/services/gateway/internal/seal"
+	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
-// cipher is the key that encrypts an object's content: an SSE-C key, a data key that Hangar
-// generated for the object (see package seal), or none.
-type cipher struct {
-	*clientkey.Key
-	// managed is set if Hangar generated the key. With a generated key, clients see the plaintext's
-	// MD5 as usual, and rows store the MD5 masked with a secret pad.
-	managed bool
-	// keyName is the name of the KMS key that wraps the data key, or empty for a root key.
-	keyName string
-}
-
-// forBlocks returns the cipher for the blocks of the content. Copies of an object share its blocks
-// if Hangar generated the encryption key.
-func (c cipher) forBlocks() blockstream.Cipher {
-	return blockstream.Cipher{Key: c.Key, Shareable: c.managed}
-}
-
-// maskPart returns a part's checksum masked with a secret pad, for storage in a row. If Hangar
-// generated the key, maskPart also masks the part's MD5 in place.
-func (c cipher) maskPart(md5 *[16]byte, of object.ManifestID, sum []byte) []byte {
-	if c.managed {
-		*md5 = [16]byte(c.Mask(md5[:], record.ManifestPlace(of)))
-	}
-	return c.Mask(sum, *md5)
-}
-
-// unmaskPart is the inverse of maskPart.
-func (c cipher) unmaskPart(md5 *[16]byte, of object.ManifestID, sum []byte) []byte {
-	sum = c.Mask(sum, *md5)
-	if c.managed {
-		*md5 = [16]byte(c.Mask(md5[:], record.ManifestPlace(of)))
-	}
-	return sum
-}
-
-// encryptionPlan is the cipher of a new version, and the metadata to store in its row.
-type encryptionPlan struct {
-	cipher
-	metadata record.Metadata
+// sealer encrypts and decrypts the data keys, metadata and tags in rows.
+type sealer struct {
+	*settings
 }
 
 // Seals reports whether new objects are encrypted at rest.
-func (s *Service) Seals() bool {
+func (s *sealer) Seals() bool {
 	return s.cfg.Seals.Keys().Seals() && (s.cfg.Sealing == nil || s.cfg.Sealing())
 }
 
@@ -64,7 +28,7 @@ func objectRef(at Location, v object.VersionID) seal.ObjectRef {
 // planEncryption chooses the encryption of a new version: the SSE-C key if there is one, or else a
 // new data key if encryption at rest applies. It returns the errors of Config.Encryption and
 // seal.Ring.Wrap.
-func (s *Service) planEncryption(at Location, v object.VersionID, m Metadata, client *clientkey.Key) (c encryptionPlan, err error) {
+func (s *sealer) planEncryption(at Location, v object.VersionID, m Metadata, client *clientkey.Key) (c encryptionPlan, err error) {
 	m.Lock, m.Seal = client.Lock(), ""
 	c = encryptionPlan{cipher{Key: client}, record.Metadata(m)}
 	if client != nil && s.cfg.Encryption != nil {
@@ -81,14 +45,14 @@ func (s *Service) planEncryption(at Location, v object.VersionID, m Metadata, cl
 
 // sealMetadata returns the stored metadata of an encrypted version: the metadata m and the data key
 // k, encrypted with a master key.
-func (s *Service) sealMetadata(at Location, v object.VersionID, m record.Metadata, k *clientkey.Key) (record.Metadata, error) {
+func (s *sealer) sealMetadata(at Location, v object.VersionID, m record.Metadata, k *clientkey.Key) (record.Metadata, error) {
 	text, err := s.cfg.Seals.Wrap(objectRef(at, v), m.KeyName, k, m.Append(nil))
 	return record.Metadata{StorageClass: m.StorageClass, Seal: text}, err
 }
 
 // maskHead hides the MD5 in the head of an encrypted version with a secret pad, and records the
 // master key's id.
-func (s *Service) maskHead(head *record.ObjectHead, m *record.Metadata) (err error) {
+func (s *sealer) maskHead(head *record.ObjectHead, m *record.Metadata) (err error) {
 	if m.Seal == "" {
 		return nil
 	}
@@ -99,7 +63,7 @@ func (s *Service) maskHead(head *record.ObjectHead, m *record.Metadata) (err err
 
 // encodeRow returns the stored head and body of a version. The metadata is encrypted and the
 // checksums are masked if the cipher c requires it.
-func (s *Service) encodeRow(at Location, c cipher, head record.ObjectHead, body record.ObjectBody) (record.ObjectHead, []byte, error) {
+func (s *sealer) encodeRow(at Location, c cipher, head record.ObjectHead, body record.ObjectBody) (record.ObjectHead, []byte, error) {
 	var err error
 	if c.managed && body.Metadata.Seal == "" {
 		if body.Metadata, err = s.sealMetadata(at, head.Version, body.Metadata, c.Key); err != nil {
@@ -122,7 +86,7 @@ func (s *Service) encodeRow(at Location, c cipher, head record.ObjectHead, body 
 
 // unseal decrypts the data key and metadata of a version that Hangar encrypted, and unmasks its
 // checksums. Errors: seal.ErrNoKey.
-func (s *Service) unseal(at Location, f *found) error {
+func (s *sealer) unseal(at Location, f *found) error {
 	if sealed := f.body.Metadata.Seal != ""; sealed != (f.head.Seal != record.SealID{}) {
 		if err := s.alignHead(f); err != nil {
 			return err
@@ -153,7 +117,7 @@ func (s *Service) unseal(at Location, f *found) error {
 
 // alignHead makes the head and the body of a version's row consistent, if one was read before
 // SealOld encrypted the version and the other was read afterwards.
-func (s *Service) alignHead(f *found) (err error) {
+func (s *sealer) alignHead(f *found) (err error) {
 	f.head.Blocks = f.body.Kind != record.Inline
 	f.head.Manifests = f.body.Kind == record.Paged || f.body.Kind == record.InParts
 	if f.body.Metadata.Seal != "" {
@@ -165,7 +129,7 @@ func (s *Service) alignHead(f *found) (err error) {
 }
 
 // unsealMetadata decrypts the metadata of a multipart upload. Errors: seal.ErrNoKey.
-func (s *Service) unsealMetadata(at Location, id object.VersionID, m record.Metadata) (record.Metadata, error) {
+func (s *sealer) unsealMetadata(at Location, id object.VersionID, m record.Metadata) (record.Metadata, error) {
 	if m.Seal == "" {
 		return m, nil
 	}
@@ -181,7 +145,7 @@ func (s *Service) unsealMetadata(at Location, id object.VersionID, m record.Meta
 // keyNameOf returns the KMS key name of an encrypted version or upload, as the client spelled it.
 // If the master key is missing, that spelling cannot be decrypted, and keyNameOf returns the bare
 // key name.
-func (s *Service) keyNameOf(at Location, id object.VersionID, sealed string) string {
+func (s *sealer) keyNameOf(at Location, id object.VersionID, sealed string) string {
 	name := s.cfg.Seals.NameOf(sealed)
 	if name == "" {
 		return ""
@@ -193,7 +157,7 @@ func (s *Service) keyNameOf(at Location, id object.VersionID, sealed string) str
 }
 
 // etag returns the ETag of a version. Errors: seal.ErrNoKey.
-func (s *Service) etag(h *record.ObjectHead) (string, error) {
+func (s *sealer) etag(h *record.ObjectHead) (string, error) {
 	md5 := h.MD5
 	if h.Seal != (record.SealID{}) {
 		var err error
@@ -206,7 +170,7 @@ func (s *Service) etag(h *record.ObjectHead) (string, error) {
 
 // uploadCipher returns the cipher for the parts of a multipart upload. For SSE-C, the given client
 // key must be the key with which the upload was created. Errors: seal.ErrNoKey.
-func (s *Service) uploadCipher(at Location, id object.VersionID, lock, sealed string, client *clientkey.Key) (cipher, error) {
+func (s *sealer) uploadCipher(at Location, id object.VersionID, lock, sealed string, client *clientkey.Key) (cipher, error) {
 	if err := checkUploadKey(id, lock, sealed); err != nil {
 		return cipher{}, err
 	}
@@ -215,4 +179,40 @@ func (s *Service) uploadCipher(at Location, id object.VersionID, lock, sealed st
 	}
 	k, _, err := s.cfg.Seals.Unwrap(objectRef(at, id), sealed)
 	return cipher{k, true, s.keyNameOf(at, id, sealed)}, err
+}
+
+// unlock checks the SSE-C key, if any, and prepares the object f for reading. unlock and
+// checkUploadClientKey use S3's error messages.
+func (s *sealer) unlock(at Location, f *found, secret *clientkey.Key) error {
+	switch lock := f.body.Metadata.Lock; {
+	case secret == nil && lock == "":
+		return s.unseal(at, f)
+	case secret.Matches(lock):
+	case secret == nil:
+		return invalid("The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object.")
+	case lock == "":
+		return invalid("The encryption parameters are not applicable to this object.")
+	default:
+		return fault.New(fault.Denied, "Requests specifying Server Side Encryption with Customer provided keys must provide the correct secret key.")
+	}
+	f.cipher = cipher{Key: secret}
+	f.body.Checksum = secret.Mask(f.body.Checksum, f.head.MD5)
+	for i := range f.body.Parts {
+		p := &f.body.Parts[i]
+		p.Checksum = secret.Mask(p.Checksum, p.MD5)
+	}
+	return nil
+}
+
+// newUploadID returns a random upload id. The id ends with a checksum if and only if the gateway
+// encrypts new objects.
+func (s *sealer) newUploadID() object.VersionID {
+	id := object.NewVersionID()
+	for isMarked(id) {
+		id = object.NewVersionID()
+	}
+	if s.Seals() {
+		copy(id[len(id)-uploadMarkBytes:], uploadMark(id))
+	}
+	return id
 }

@@ -42,7 +42,7 @@ const versionsAtOnce = 500
 
 // CheckSealed returns an error if the multipart upload in the row (at.Key, sub) has plaintext
 // parts, metadata or tags.
-func (s *Service) CheckSealed(ctx context.Context, at Location, sub string) error {
+func (s *reencrypter) CheckSealed(ctx context.Context, at Location, sub string) error {
 	id, err := record.ParseUploadSub(sub)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (s *Service) CheckSealed(ctx context.Context, at Location, sub string) erro
 // SealOld encrypts all plaintext versions of an object. The parameter `head` is the head of the
 // object's row, as a scan returned it. If one version fails, SealOld continues with the other
 // versions and returns the last error.
-func (s *Service) SealOld(ctx context.Context, at Location, head []byte, p Pace) (failed error) {
+func (s *reencrypter) SealOld(ctx context.Context, at Location, head []byte, p Pace) (failed error) {
 	if !metaapi.HasPast(head) {
 		h, err := record.DecodeObjectHead(head)
 		if err != nil {
@@ -88,10 +88,7 @@ func (s *Service) SealOld(ctx context.Context, at Location, head []byte, p Pace)
 	}
 }
 
-// errVersionChanged means that another writer replaced, deleted or encrypted the version.
-var errVersionChanged = errors.New("the version has changed")
-
-func (s *Service) sealVersion(ctx context.Context, at Location, h record.ObjectHead, p Pace) (err error) {
+func (s *reencrypter) sealVersion(ctx context.Context, at Location, h record.ObjectHead, p Pace) (err error) {
 	plain := h.Seal == record.SealID{}
 	if h.Marker || !plain && !hasPlainTags(&h.Attributes) {
 		return nil
@@ -118,7 +115,7 @@ func (s *Service) sealVersion(ctx context.Context, at Location, h record.ObjectH
 
 // unlessSealed wraps the given error as a Conflict, or returns nil if the version has been
 // encrypted or deleted in the meantime.
-func (s *Service) unlessSealed(ctx context.Context, at Location, name record.VersionName, why error) error {
+func (s *reencrypter) unlessSealed(ctx context.Context, at Location, name record.VersionName, why error) error {
 	v, err := s.versions.Version(ctx, at.object(), name)
 	if errors.Is(err, versions.ErrNoSuchVersion) {
 		return nil
@@ -169,7 +166,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 	if err := j.rewrite(ctx, body, v.Version); err != nil {
 		return err
 	}
-	leave, err := j.s.admit(j.at.Bucket)
+	leave, err := j.s.fence.admit(j.at.Bucket)
 	if err != nil {
 		return err
 	}
@@ -186,7 +183,7 @@ func (j *reencryption) prepare(ctx context.Context, name record.VersionName) err
 // commit changes the object's row to the encrypted version (step 3 at the top of this file). commit
 // keeps the version's current tags and locks, and encrypts the tags.
 func (j *reencryption) commit(ctx context.Context, name record.VersionName) error {
-	leave, err := j.s.admit(j.at.Bucket)
+	leave, err := j.s.fence.admit(j.at.Bucket)
 	if err != nil {
 		return err
 	}
@@ -201,9 +198,9 @@ func (j *reencryption) commit(ctx context.Context, name record.VersionName) erro
 			return err
 		}
 		return c.Alter(name, func(a *record.Attributes) error {
-			tags, err := j.s.openTags(j.at.Bucket, a.Tags)
+			tags, err := j.s.sealer.openTags(j.at.Bucket, a.Tags)
 			if err == nil {
-				a.Tags, err = j.s.packTags(j.at.Bucket, tags)
+				a.Tags, err = j.s.sealer.packTags(j.at.Bucket, tags)
 			}
 			return err
 		})
@@ -214,7 +211,7 @@ func (j *reencryption) commit(ctx context.Context, name record.VersionName) erro
 	j.done = true
 	clean, done := cleanupContext(ctx)
 	defer done()
-	j.s.logCleanup(ctx, "cannot remove the plaintext rows of an encrypted version; the versions repair will remove them", j.s.versions.Tidy(clean, out))
+	j.s.logCleanup(ctx, "cannot remove the plaintext rows of an encrypted version; the versions repair will remove them", j.s.internal.versions.Tidy(clean, out))
 	return nil
 }
 

@@ -75,7 +75,7 @@ func oldWorld(t *testing.T, mode *Versioning, versions int) *world {
 		put("history", 1+n%2*4, Attributes{Tags: tagged.Tags, Hold: Held, Retention: Retention{Mode: Compliance, Until: w.clock().Add(time.Hour)}})
 	}
 	w.cfg.Seals = keyring(t)
-	w.Service = New(w.rows, w.blocks, slog.New(slog.DiscardHandler), w.cfg)
+	w.use(New(w.rows, w.blocks, slog.New(slog.DiscardHandler), w.cfg))
 	return w
 }
 

@@ -18,7 +18,7 @@ func TestVersionsRestoredByEarlierReleasesAreEncrypted(t *testing.T) {
 		w := oldWorld(t, &mode, 0)
 		originals := map[string]string{}
 		for _, key := range []string{"parts", "copy", "inline"} {
-			f, err := w.versions.Latest(t.Context(), w.at(key).object())
+			f, err := w.storage.versions.Latest(t.Context(), w.at(key).object())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -28,7 +28,7 @@ func TestVersionsRestoredByEarlierReleasesAreEncrypted(t *testing.T) {
 			}
 			w.pass(time.Hour)
 			f.Attributes = record.Attributes{Named: named}
-			_, err = w.versions.Update(t.Context(), w.at(key).object(), func(c *versions.Change) error { return c.Put(f.ObjectHead, f.Content) })
+			_, err = w.storage.versions.Update(t.Context(), w.at(key).object(), func(c *versions.Change) error { return c.Put(f.ObjectHead, f.Content) })
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -14,7 +14,7 @@ func isPlain(t Tag) bool { return t.Key != "" }
 
 // packTags returns the stored form of tags. Each tag is encrypted if the cluster has a keyring.
 // Errors: Invalid; seal.ErrNoKey.
-func (s *Service) packTags(b object.BucketID, tags []Tag) (record.Tags, error) {
+func (s *sealer) packTags(b object.BucketID, tags []Tag) (record.Tags, error) {
 	if len(tags) == 0 {
 		return "", nil
 	}
@@ -37,7 +37,7 @@ func (s *Service) packTags(b object.BucketID, tags []Tag) (record.Tags, error) {
 }
 
 // openTags is the inverse of packTags. Errors: seal.ErrNoKey; Corrupt.
-func (s *Service) openTags(b object.BucketID, packed record.Tags) (tags []Tag, err error) {
+func (s *sealer) openTags(b object.BucketID, packed record.Tags) (tags []Tag, err error) {
 	tags = packed.List()
 	for i, t := range tags {
 		if isPlain(t) {
@@ -51,9 +51,20 @@ func (s *Service) openTags(b object.BucketID, packed record.Tags) (tags []Tag, e
 }
 
 // attributesOf decodes stored attributes. It returns the errors of openTags.
-func (s *Service) attributesOf(b object.BucketID, a record.Attributes) (Attributes, error) {
+func (s *sealer) attributesOf(b object.BucketID, a record.Attributes) (Attributes, error) {
 	tags, err := s.openTags(b, a.Tags)
 	return Attributes{Tags: tags, Retention: a.Retention, Hold: a.Hold, Readers: a.Readers}, err
 }
 
 func hasPlainTags(a *record.Attributes) bool { return slices.ContainsFunc(a.Tags.List(), isPlain) }
+
+// encodeAttributes returns the stored form of a new object's attributes. It fails if
+// Config.Attributes reports that the cluster cannot store attributes yet.
+func (s *sealer) encodeAttributes(b object.BucketID, a Attributes) (record.Attributes, error) {
+	tags, err := s.packTags(b, a.Tags)
+	r := record.Attributes{Tags: tags, Retention: a.Retention, Hold: s.legalHold(a.Hold), Readers: a.Readers}
+	if err == nil && r != (record.Attributes{}) && s.cfg.Attributes != nil {
+		err = s.cfg.Attributes()
+	}
+	return r, err
+}

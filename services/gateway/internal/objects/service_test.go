@@ -21,6 +21,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/register"
+	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/rows/record"
@@ -36,6 +37,7 @@ const (
 // world is a Service over fakes, with a clock that the test moves.
 type world struct {
 	*Service
+	*Session
 	rows   *spoiledRows
 	blocks *blocktest.Store
 	bucket object.BucketID
@@ -64,8 +66,22 @@ func newWorld(t testing.TB, change ...func(*Config)) *world {
 		f(&cfg)
 	}
 	w.viaBlocks.Store = w.blocks
-	w.Service = New(w.rows, &w.viaBlocks, slog.New(slog.DiscardHandler), cfg)
+	w.use(New(w.rows, &w.viaBlocks, slog.New(slog.DiscardHandler), cfg))
 	return w
+}
+
+// use makes the world's operations run on s, as the cluster's own work.
+func (w *world) use(s *Service) *world {
+	w.Service = s
+	w.Session = s.Session(Internal())
+	return w
+}
+
+// causing returns a Store whose changes are reported as the given event.
+func (w *world) causing(event string) Store {
+	by := Internal()
+	by.Occasion = &events.Occasion{Event: event}
+	return w.For(by)
 }
 
 func (w *world) clock() time.Time {
@@ -239,8 +255,8 @@ func (w *world) read(t testing.TB, in GetInput) ([]byte, Info) {
 		t.Fatalf("WriteTo of %+v: %v, or other bytes than Read", in, err)
 	}
 	r.Close()
-	if w.streams.InUse() != 0 {
-		t.Fatalf("%d blocks held after the reader was closed", w.streams.InUse())
+	if w.storage.streams.InUse() != 0 {
+		t.Fatalf("%d blocks held after the reader was closed", w.storage.streams.InUse())
 	}
 	return got, info
 }
@@ -297,8 +313,8 @@ func TestPutThenGet(t *testing.T) {
 			}
 		}
 	}
-	if w.streams.InUse() != 0 {
-		t.Errorf("%d buffers were not given back", w.streams.InUse())
+	if w.storage.streams.InUse() != 0 {
+		t.Errorf("%d buffers were not given back", w.storage.streams.InUse())
 	}
 }
 
@@ -362,8 +378,8 @@ func TestBrokenBodyLeavesNothing(t *testing.T) {
 	if after := w.wants(t, "old", data); after.Version != before.Version {
 		t.Error("the old object was replaced")
 	}
-	if w.streams.InUse() != 0 {
-		t.Errorf("%d buffers were not given back", w.streams.InUse())
+	if w.storage.streams.InUse() != 0 {
+		t.Errorf("%d buffers were not given back", w.storage.streams.InUse())
 	}
 }
 
@@ -418,8 +434,8 @@ func TestFailedBlockOrRowFailsThePut(t *testing.T) {
 				t.Errorf("%d bytes with failing rows of table %d: %v", n, table, err)
 			}
 		}
-		if w.streams.InUse() != 0 {
-			t.Errorf("%d buffers were not given back", w.streams.InUse())
+		if w.storage.streams.InUse() != 0 {
+			t.Errorf("%d buffers were not given back", w.storage.streams.InUse())
 		}
 	}
 }

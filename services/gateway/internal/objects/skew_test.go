@@ -17,10 +17,8 @@ import (
 func (w *world) ahead(by time.Duration) *world {
 	cfg := w.cfg
 	cfg.Now = func() time.Time { return w.clock().Add(by) }
-	return &world{
-		Service: New(w.rows, w.blocks, slog.New(slog.DiscardHandler), cfg),
-		rows:    w.rows, blocks: w.blocks, bucket: w.bucket,
-	}
+	other := &world{rows: w.rows, blocks: w.blocks, bucket: w.bucket}
+	return other.use(New(w.rows, w.blocks, slog.New(slog.DiscardHandler), cfg))
 }
 
 // A sweep by a gateway whose clock is ahead must not take away what another is

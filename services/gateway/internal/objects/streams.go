@@ -8,11 +8,17 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/blockstream"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/rows/record"
 )
 
+// streamer moves the content of versions and parts to and from the block nodes.
+type streamer struct {
+	*storage
+	collector *collector
+}
+
 // newWriter returns a writer for the content of a version, or for one of its parts.
-func (s *Service) newWriter(ctx context.Context, at Location, version object.VersionID, part int, c cipher) *blockstream.Writer {
+func (s *streamer) newWriter(ctx context.Context, at Location, version object.VersionID, part int, c cipher) *blockstream.Writer {
 	return s.streams.NewWriter(ctx, blockapi.Owner{Bucket: at.Bucket, Key: at.Key, Version: version, Part: int32(part)}, c.forBlocks())
 }
 
@@ -29,16 +35,16 @@ func writeAll(w *blockstream.Writer, in blockstream.Input, limit int64) error {
 // closeWriter stops w and deletes the claim row that protects its blocks. Unless the row that
 // references the blocks was committed, closeWriter also hints to the block nodes that the blocks
 // are garbage.
-func (s *Service) closeWriter(ctx context.Context, w *blockstream.Writer, committed bool) {
+func (s *streamer) closeWriter(ctx context.Context, w *blockstream.Writer, committed bool) {
 	claimed, paged := w.Stop()
 	o := w.Owner()
 	if claimed {
 		ctx, done := cleanupContext(ctx)
 		defer done()
-		s.logCleanup(ctx, "cannot remove the claim of an upload; it will expire", s.streams.Unclaim(ctx, o))
+		s.logCleanup(ctx, "cannot remove the claim of an upload; it will expire", s.internal.streams.Unclaim(ctx, o))
 	}
 	if !committed {
-		s.hint(hint{
+		s.collector.hint(hint{
 			Released:  blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: o.Manifest, Settled: true},
 			manifests: paged || o.Part != 0,
 		})
@@ -46,18 +52,36 @@ func (s *Service) closeWriter(ctx context.Context, w *blockstream.Writer, commit
 }
 
 // open returns a reader for a byte range of a version's content.
-func (s *Service) open(ctx context.Context, at Location, f *found, offset, length int64) (io.ReadCloser, error) {
+func (s *streamer) open(ctx context.Context, at Location, f *found, offset, length int64) (io.ReadCloser, error) {
 	return s.streams.Open(ctx, blockstream.Source{
 		Bucket: at.Bucket, Version: f.head.Version, Body: f.body, Cipher: f.forBlocks(), OwnMemory: f.ownMemory,
 	}, offset, length)
 }
 
-// reportLongReads periodically tells the block nodes which versions are still being read, so that
-// they keep the blocks. It returns when ctx ends.
-func (s *Service) reportLongReads(ctx context.Context) {
-	for patience.Sleep(ctx, blockapi.ReadingEvery) == nil {
-		if versions := s.streams.LongReads(); len(versions) > 0 {
-			s.blocks.Reading(ctx, versions)
+// writePart stores a part's content and manifest.
+func (s *streamer) writePart(ctx context.Context, w *blockstream.Writer, as cipher, body Body) (record.PartHead, error) {
+	first, err := s.streams.ReadFirst(ctx, body, as.forBlocks())
+	if err != nil {
+		return record.PartHead{}, err
+	}
+	var part record.PartHead
+	if _, small := first.Whole(s.inlineBytes()); small {
+		part.Manifest, err = w.WriteInline(ctx, first)
+	} else {
+		part.Blocks = true
+		if err = writeAll(w, first, MaxPartBytes); err == nil {
+			part.Manifest, _, err = w.Finish(true)
 		}
 	}
+	if err != nil {
+		return record.PartHead{}, err
+	}
+	if err := checkSize(body, part.Manifest.Size); err != nil {
+		return record.PartHead{}, err
+	}
+	sum := body.Checksum()
+	part.Checksum, err = storedChecksum(sum)
+	part.MD5, part.Modified = newETag(body, as), s.now()
+	part.Digest = as.maskPart(&part.MD5, part.Manifest.ID, sum.Value)
+	return part, err
 }

@@ -2,20 +2,39 @@ package objects
 
 import (
 	"context"
-	"errors"
+	"sync/atomic"
 	"time"
 
-	"hangar.example/hangar.git/services/gateway/internal/blockstream"
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"hangar.example/hangar.git/services/gateway/internal/checksum"
-	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 )
 
+// uploader starts multipart uploads, and stores and lists their parts.
+type uploader struct {
+	*storage
+	*uploadCache
+	fence     *fence
+	sealer    *sealer
+	collector *collector
+	quotas    *quotas
+	streamer  *streamer
+	reader    *reader
+}
+
+// uploadCache is the state of multipart uploads that all sessions of a process share.
+type uploadCache struct {
+	begun *lru.Cache[metaapi.RowKey, begun] // uploads, by their rows
+	// lastStart is when an upload was last begun here, in Unix milliseconds.
+	lastStart atomic.Int64
+}
+
 // CreateUpload implements Store.
-func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (object.VersionID, error) {
+func (s *uploader) CreateUpload(ctx context.Context, in CreateUploadInput) (object.VersionID, error) {
 	if err := checkNew(in.Key, in.Metadata); err != nil {
 		return object.VersionID{}, err
 	}
@@ -31,12 +50,12 @@ func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (objec
 			return object.VersionID{}, invalid("%s is only available as a full-object checksum", in.Checksum)
 		}
 	}
-	id := s.newUploadID()
-	as, err := s.planEncryption(in.Location, id, in.Metadata, in.Secret)
+	id := s.sealer.newUploadID()
+	as, err := s.sealer.planEncryption(in.Location, id, in.Metadata, in.Secret)
 	if err != nil {
 		return object.VersionID{}, err
 	}
-	attributes, err := s.encodeAttributes(in.Bucket, in.Attributes)
+	attributes, err := s.sealer.encodeAttributes(in.Bucket, in.Attributes)
 	if err != nil {
 		return object.VersionID{}, err
 	}
@@ -49,7 +68,7 @@ func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (objec
 	head := record.UploadHead{
 		Started: s.startTime(), Initiator: in.Initiator, Checksum: algorithm, FullObject: in.FullObject,
 	}
-	leave, err := s.admit(in.Bucket)
+	leave, err := s.fence.admit(in.Bucket)
 	if err != nil {
 		return object.VersionID{}, err
 	}
@@ -68,7 +87,7 @@ func (s *Service) CreateUpload(ctx context.Context, in CreateUploadInput) (objec
 
 // startTime is when an upload begins: a stored millisecond later than any that began
 // here before, since listings are in that order.
-func (s *Service) startTime() time.Time {
+func (s *uploader) startTime() time.Time {
 	const most = int64(time.Second / time.Millisecond) // a clock that was set back counts
 	for {
 		last, next := s.lastStart.Load(), s.now().UnixMilli()
@@ -94,7 +113,7 @@ type begun struct {
 const mostBegun = 1024
 
 // upload reads the row of an unfinished upload.
-func (s *Service) upload(ctx context.Context, at Location, id object.VersionID) (u begun, err error) {
+func (s *uploader) upload(ctx context.Context, at Location, id object.VersionID) (u begun, err error) {
 	if err := checkKey(at.Key); err != nil {
 		return u, err
 	}
@@ -119,7 +138,7 @@ func (s *Service) upload(ctx context.Context, at Location, id object.VersionID) 
 }
 
 // Begun implements Store.
-func (s *Service) Begun(ctx context.Context, at Location, id object.VersionID) (out Begun, err error) {
+func (s *uploader) Begun(ctx context.Context, at Location, id object.VersionID) (out Begun, err error) {
 	row, err := s.rows.Get(ctx, record.UploadKey(at.Bucket, at.Key, id))
 	if err != nil {
 		return out, err
@@ -133,18 +152,18 @@ func (s *Service) Begun(ctx context.Context, at Location, id object.VersionID) (
 	}
 	m, a, err := record.DecodeUploadBody(row.Value.Body)
 	if err == nil {
-		m, err = s.unsealMetadata(at, id, m)
+		m, err = s.sealer.unsealMetadata(at, id, m)
 	}
 	if err != nil {
 		return out, err
 	}
-	attributes, err := s.attributesOf(at.Bucket, a)
+	attributes, err := s.sealer.attributesOf(at.Bucket, a)
 	return Begun{head.Started, Metadata(m), attributes}, err
 }
 
 // beginning is upload for who asks again later: what is remembered of an upload never
 // changes, but it may have ended elsewhere.
-func (s *Service) beginning(ctx context.Context, at Location, id object.VersionID) (begun, error) {
+func (s *uploader) beginning(ctx context.Context, at Location, id object.VersionID) (begun, error) {
 	if u, ok := s.begun.Get(record.UploadKey(at.Bucket, at.Key, id)); ok {
 		return u, nil
 	}
@@ -158,7 +177,7 @@ type requirer interface {
 
 // UploadPart implements Store. Write order: blocks and manifest rows, then the part's
 // row. A manifest is never changed: a part that is uploaded again gets another.
-func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err error) {
+func (s *uploader) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err error) {
 	if in.Number < 1 || in.Number > MaxParts {
 		return PartInfo{}, invalid("part numbers are 1 to %d", MaxParts)
 	}
@@ -166,7 +185,7 @@ func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err
 	if err != nil {
 		return PartInfo{}, err
 	}
-	as, err := s.uploadCipher(in.Location, in.Upload, upload.lock, upload.seal, in.Secret)
+	as, err := s.sealer.uploadCipher(in.Location, in.Upload, upload.lock, upload.seal, in.Secret)
 	if err != nil {
 		return PartInfo{}, err
 	}
@@ -175,12 +194,12 @@ func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err
 		return PartInfo{}, err
 	}
 	key := record.PartKey(in.Bucket, in.Key, in.Upload, in.Number)
-	if err := s.foresee(ctx, key, in.Body.Size()); err != nil {
+	if err := s.quotas.foresee(ctx, key, in.Body.Size()); err != nil {
 		return PartInfo{}, err
 	}
-	w := s.newWriter(ctx, in.Location, in.Upload, in.Number, as)
-	defer func() { s.closeWriter(ctx, w, err == nil) }()
-	part, err := s.writePart(ctx, w, as, withLookahead(body, as))
+	w := s.streamer.newWriter(ctx, in.Location, in.Upload, in.Number, as)
+	defer func() { s.streamer.closeWriter(ctx, w, err == nil) }()
+	part, err := s.streamer.writePart(ctx, w, as, withLookahead(body, as))
 	if err != nil {
 		return PartInfo{}, err
 	}
@@ -191,7 +210,7 @@ func (s *Service) UploadPart(ctx context.Context, in PartInput) (_ PartInfo, err
 	if err != nil {
 		return PartInfo{}, err
 	}
-	s.replacedPart(in.Location, in.Upload, part.Manifest.ID, written)
+	s.collector.replacedPart(in.Location, in.Upload, part.Manifest.ID, written)
 	// The upload may have ended meanwhile, without seeing this part's row.
 	if _, err := s.upload(ctx, in.Location, in.Upload); err != nil {
 		if fault.Is(err, fault.NotFound) {
@@ -225,9 +244,9 @@ func partBody(b Body, upload begun) (Body, error) {
 
 // putPart writes the row of a part. It counts like an object: what is uploaded
 // takes room.
-func (s *Service) putPart(ctx context.Context, key metaapi.RowKey, part record.PartHead) (metaapi.Written, error) {
+func (s *uploader) putPart(ctx context.Context, key metaapi.RowKey, part record.PartHead) (metaapi.Written, error) {
 	size := part.Manifest.Size
-	done, err := s.reserve(ctx, key, size)
+	done, err := s.quotas.reserve(ctx, key, size)
 	if err != nil {
 		return metaapi.Written{}, err
 	}
@@ -235,59 +254,15 @@ func (s *Service) putPart(ctx context.Context, key metaapi.RowKey, part record.P
 	return s.rows.Put(ctx, key, &metaapi.Value{Head: part.Append(nil), Count: 1, Bytes: size})
 }
 
-// writePart stores a part's content and manifest.
-func (s *Service) writePart(ctx context.Context, w *blockstream.Writer, as cipher, body Body) (record.PartHead, error) {
-	first, err := s.streams.ReadFirst(ctx, body, as.forBlocks())
-	if err != nil {
-		return record.PartHead{}, err
-	}
-	var part record.PartHead
-	if _, small := first.Whole(s.inlineBytes()); small {
-		part.Manifest, err = w.WriteInline(ctx, first)
-	} else {
-		part.Blocks = true
-		if err = writeAll(w, first, MaxPartBytes); err == nil {
-			part.Manifest, _, err = w.Finish(true)
-		}
-	}
-	if err != nil {
-		return record.PartHead{}, err
-	}
-	if err := checkSize(body, part.Manifest.Size); err != nil {
-		return record.PartHead{}, err
-	}
-	sum := body.Checksum()
-	part.Checksum, err = storedChecksum(sum)
-	part.MD5, part.Modified = newETag(body, as), s.now()
-	part.Digest = as.maskPart(&part.MD5, part.Manifest.ID, sum.Value)
-	return part, err
-}
-
-// replacedPart hints at the manifests of the part rows that were replaced.
-func (s *Service) replacedPart(at Location, upload object.VersionID, now object.ManifestID, w metaapi.Written) {
-	for _, b := range w.Replaced {
-		old, err := record.DecodePartHead(b)
-		if err != nil || old.Manifest.ID == now {
-			continue // a head that cannot be read is the reader's to report
-		}
-		s.hint(hint{
-			Released: blockapi.Released{
-				Bucket: at.Bucket, Key: at.Key, Version: upload, Manifest: old.Manifest.ID, Settled: isSettled(w, b),
-			},
-			manifests: true,
-		})
-	}
-}
-
 // UploadPartCopy implements Store. The content is read through: a part's ETag
 // is the MD5 of just this range. Its blocks are the source's all the same
 // wherever both are cut at the same places.
-func (s *Service) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInfo, error) {
+func (s *uploader) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInfo, error) {
 	upload, err := s.beginning(ctx, in.Location, in.Upload)
 	if err != nil {
 		return PartInfo{}, err
 	}
-	info, r, err := s.get(ctx, GetInput{Location: in.Source, Secret: in.SourceSecret}, func(info *Info, body record.ObjectBody) error {
+	info, r, err := s.reader.get(ctx, GetInput{Location: in.Source, Secret: in.SourceSecret}, func(info *Info, body record.ObjectBody) error {
 		if err := in.SourceIf.checkSource(*info, s.now()); err != nil {
 			return err
 		}
@@ -314,50 +289,15 @@ func (s *Service) UploadPartCopy(ctx context.Context, in PartCopyInput) (PartInf
 	return part, err
 }
 
-// AbortUpload implements Store. The upload's row goes last, so that an abort
-// that was cut short can be repeated.
-func (s *Service) AbortUpload(ctx context.Context, at Location, upload object.VersionID) error {
-	held, err := s.hold(ctx, at, upload)
-	if errors.Is(err, ErrNoSuchUpload) {
-		return s.endedBefore(ctx, at, upload)
-	}
-	if err != nil {
-		return err
-	}
-	if err := s.removeUpload(ctx, held); err != nil {
-		s.giveUp(ctx, held)
-		return err
-	}
-	s.hint(hint{
-		Released:  blockapi.Released{Bucket: at.Bucket, Key: at.Key, Version: upload, Settled: true},
-		manifests: true,
-	})
-	return nil
-}
-
-// endedBefore says whether an upload that is not there any more ever was: an
-// object was made of it, or the marker of its deleted row is still there.
-func (s *Service) endedBefore(ctx context.Context, at Location, upload object.VersionID) error {
-	row, err := s.rows.Get(ctx, record.UploadKey(at.Bucket, at.Key, upload))
-	if err != nil || !row.Tag.IsZero() {
-		return err
-	}
-	f, err := s.madeOf(ctx, at, upload)
-	if err == nil && !f.madeOf(upload) {
-		err = noSuchUpload(upload)
-	}
-	return err
-}
-
 // ListParts implements Store.
-func (s *Service) ListParts(ctx context.Context, in ListPartsInput) (PartListing, error) {
+func (s *uploader) ListParts(ctx context.Context, in ListPartsInput) (PartListing, error) {
 	upload, err := s.upload(ctx, in.Location, in.Upload)
 	if err != nil {
 		return PartListing{}, err
 	}
 	hidden, as := in.Secret == nil && upload.lock != "", cipher{}
 	if !hidden {
-		if as, err = s.uploadCipher(in.Location, in.Upload, upload.lock, upload.seal, in.Secret); err != nil {
+		if as, err = s.sealer.uploadCipher(in.Location, in.Upload, upload.lock, upload.seal, in.Secret); err != nil {
 			return PartListing{}, err
 		}
 	}
@@ -385,10 +325,4 @@ func (s *Service) ListParts(ctx context.Context, in ListPartsInput) (PartListing
 		out.Next = number
 	}
 	return out, err
-}
-
-func (s *Service) logCleanup(ctx context.Context, msg string, err error) {
-	if err != nil {
-		s.log.WarnContext(ctx, msg, "error", err)
-	}
 }

@@ -21,19 +21,6 @@ func uploadMark(id object.VersionID) []byte {
 
 func isMarked(id object.VersionID) bool { return bytes.HasSuffix(id[:], uploadMark(id)) }
 
-// newUploadID returns a random upload id. The id ends with a checksum if and only if the gateway
-// encrypts new objects.
-func (s *Service) newUploadID() object.VersionID {
-	id := object.NewVersionID()
-	for isMarked(id) {
-		id = object.NewVersionID()
-	}
-	if s.Seals() {
-		copy(id[len(id)-uploadMarkBytes:], uploadMark(id))
-	}
-	return id
-}
-
 // checkUploadKey rejects a multipart upload whose id marks it as encrypted, but whose row has no
 // encryption key.
 func checkUploadKey(id object.VersionID, lock, sealed string) error {

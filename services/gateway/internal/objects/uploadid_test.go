@@ -21,7 +21,7 @@ func TestAnUploadWithoutItsKeyTakesNoParts(t *testing.T) {
 	if _, err := w.rows.Put(t.Context(), key, stripped); err != nil {
 		t.Fatal(err)
 	}
-	w.begun.Remove(key) // as on another gateway
+	w.uploadCache.begun.Remove(key) // as on another gateway
 	if _, err := w.UploadPart(t.Context(), PartInput{Location: w.at("parts"), Upload: id, Number: 1, Body: bodyOf(nil)}); !fault.Is(err, fault.Corrupt) {
 		t.Errorf("a part would be stored in plaintext: %v", err)
 	}

@@ -272,17 +272,17 @@ func TestVersioningEnabledDuringAWrite(t *testing.T) {
 		mode := Unversioned
 		w := versioned(t, &mode)
 		w.rows.Rows = admitting{w.rows.Rows}
-		ctx := metaapi.WithAdmission(t.Context(), slowAdmission{func() {
+		store := w.For(Caller{Scope: metaapi.Scope{Admission: slowAdmission{func() {
 			if mode == Unversioned {
 				mode = Enabled
 				w.store(t, "k", "kept")
 			}
-		}})
+		}}}})
 		var err error
 		if deletes {
-			_, err = w.Delete(ctx, w.at("k"), WriteConditions{})
+			_, err = store.Delete(t.Context(), w.at("k"), WriteConditions{})
 		} else {
-			_, err = w.Put(ctx, PutInput{Location: w.at("k"), Body: newHashed(strings.NewReader("late"), 4, "")})
+			_, err = store.Put(t.Context(), PutInput{Location: w.at("k"), Body: newHashed(strings.NewReader("late"), 4, "")})
 		}
 		if err != nil {
 			t.Fatal(err)

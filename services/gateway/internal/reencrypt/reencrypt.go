@@ -29,8 +29,8 @@ type Options struct {
 	Self    object.NodeID
 	View    func() *control.View
 	Rows    metaapi.Rows
-	Objects *objects.Service
-	Items   *items.Service
+	Objects *objects.Session
+	Items   *items.Session
 	// Status reports the re-encryption to `hangar worker list`.
 	Status *work.Worker
 	Log    *slog.Logger

@@ -33,13 +33,14 @@ func (j *job) countFetch(err error) error {
 // must equal the last argument, or be absent if that argument is nil.
 func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance, replaces *objects.Original) error {
 	in := objects.PutInput{Location: objects.Location{Bucket: j.route.Bucket, Key: j.key}, Modified: from.modified}
+	local := j.source
 	id, known := record.ParseVersionName(from.id)
 	switch {
 	case j.versions && !j.enabled:
 		return errors.New("versioning is suspended: enable it, so that the bucket can keep both versions")
 	case j.versions && known:
 		in.Replica = &objects.Replica{ID: id, Modified: from.modified, ETag: atTarget.ETag, Imported: !j.mutual()}
-		ctx = replication.WithOrigin(ctx, j.snapshot().Target)
+		local = j.store.Session(objects.Caller{Scope: quorumScope, Origin: j.snapshot().Target})
 	case j.versions:
 	case replaces == nil:
 		in.If.IfNoneMatchAny = true
@@ -50,7 +51,7 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 		if in.Replica == nil {
 			return fmt.Errorf("%.64q is not a version id that Hangar can store", from.id)
 		}
-		_, err := j.source.DeleteReplica(ctx, in.Location, *in.Replica, true)
+		_, err := local.DeleteReplica(ctx, in.Location, *in.Replica, true)
 		return err
 	}
 	tags, err := j.target.Tags(ctx, j.key, atTarget.ID)
@@ -65,7 +66,7 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 		in.Hold = objects.Held
 	}
 	if _, count, multipart := strings.Cut(atTarget.ETag, "-"); multipart {
-		return j.fetchParts(ctx, atTarget, count, &in)
+		return j.fetchParts(ctx, local, atTarget, count, &in)
 	}
 	content, err := j.download(ctx, atTarget, 0)
 	if err != nil {
@@ -73,7 +74,7 @@ func (j *job) fetch(ctx context.Context, atTarget *remote.Head, from provenance,
 	}
 	defer content.Close()
 	in.Body = verifiedBody{objects.NewBody(content, atTarget.Size), md5Of(atTarget)}
-	_, err = j.source.Put(ctx, in)
+	_, err = local.Put(ctx, in)
 	return err
 }
 
@@ -85,12 +86,12 @@ func (j *job) download(ctx context.Context, atTarget *remote.Head, part int) (*r
 
 // fetchParts copies a multipart object from the target with the same parts, so that the ETag stays
 // the same.
-func (j *job) fetchParts(ctx context.Context, atTarget *remote.Head, count string, in *objects.PutInput) (err error) {
+func (j *job) fetchParts(ctx context.Context, local objects.Store, atTarget *remote.Head, count string, in *objects.PutInput) (err error) {
 	parts, err := strconv.Atoi(count)
 	if err != nil || parts < 1 || parts > remote.MaxParts {
 		return fmt.Errorf("the ETag %.64q has no number of parts", atTarget.ETag)
 	}
-	upload, err := j.source.CreateUpload(ctx, objects.CreateUploadInput{Location: in.Location, Metadata: in.Metadata, Attributes: in.Attributes, Replica: in.Replica})
+	upload, err := local.CreateUpload(ctx, objects.CreateUploadInput{Location: in.Location, Metadata: in.Metadata, Attributes: in.Attributes, Replica: in.Replica})
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func (j *job) fetchParts(ctx context.Context, atTarget *remote.Head, count strin
 		if err != nil {
 			clean, done := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 			defer done()
-			err = errors.Join(err, j.source.AbortUpload(clean, in.Location, upload))
+			err = errors.Join(err, local.AbortUpload(clean, in.Location, upload))
 		}
 	}()
 	complete := objects.CompleteInput{Location: in.Location, Upload: upload, If: in.If, Size: atTarget.Size, Modified: in.Modified, Replica: in.Replica}
@@ -108,7 +109,7 @@ func (j *job) fetchParts(ctx context.Context, atTarget *remote.Head, count strin
 		if err != nil {
 			return err
 		}
-		part, err := j.source.UploadPart(ctx, objects.PartInput{Location: in.Location, Upload: upload, Number: n, Body: objects.NewBody(content, content.Size)})
+		part, err := local.UploadPart(ctx, objects.PartInput{Location: in.Location, Upload: upload, Number: n, Body: objects.NewBody(content, content.Size)})
 		if content.Close(); err != nil {
 			return err
 		}
@@ -117,7 +118,7 @@ func (j *job) fetchParts(ctx context.Context, atTarget *remote.Head, count strin
 	if want := md5Of(atTarget); want != "" && remote.MultipartETag(sums) != want {
 		return errDamaged
 	}
-	_, err = j.source.CompleteUpload(ctx, complete)
+	_, err = local.CompleteUpload(ctx, complete)
 	return err
 }
 

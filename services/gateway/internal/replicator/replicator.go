@@ -29,12 +29,9 @@ import (
 	"hangar.example/hangar.git/shared/wire/remote"
 )
 
-// Source is the local object store. The store provides the versions to replicate, and stores
-// versions that are fetched from a target. objects.Service implements Source.
-type Source interface {
-	objects.Store
-	Original(ctx context.Context, at objects.Location) (*objects.Original, error)
-}
+// quorumScope is the scope of all background replication. A read from a single replica could miss a
+// write, which would then never be replicated.
+var quorumScope = metaapi.Scope{Admission: metaapi.Internal, Quorum: true}
 
 // Directory is the part of the control state that the replication reads. control.View implements
 // Directory.
@@ -117,11 +114,10 @@ func New(o Options) *Replicator {
 
 // Run replicates from the given store until ctx is cancelled. While no bucket has a target, Run
 // only polls the in-memory control state.
-func (r *Replicator) Run(ctx context.Context, source Source) error {
+func (r *Replicator) Run(ctx context.Context, store *objects.Service) error {
 	var working sync.WaitGroup
 	defer working.Wait()
 	var seen Directory
-	ctx = metaapi.WithQuorum(ctx)
 	when := work.Schedule{Period: r.timing.view, Prompt: true, Pause: func(took time.Duration) time.Duration {
 		const share = 50 // scanning many buckets is slow, so limit it to about 1/50 of the time
 		return max(r.timing.view, share*took)
@@ -129,7 +125,7 @@ func (r *Replicator) Run(ctx context.Context, source Source) error {
 	return r.o.Jobs.Repeat(ctx, "replication-targets", when, func(ctx context.Context) error {
 		if v := r.o.View(); v != seen {
 			seen = v
-			r.start(ctx, &working, v, source)
+			r.start(ctx, &working, v, store)
 		}
 		return nil
 	})
@@ -137,7 +133,7 @@ func (r *Replicator) Run(ctx context.Context, source Source) error {
 
 // start starts a supervisor for each target that has none, and wakes all supervisors so that they
 // reread the control state.
-func (r *Replicator) start(ctx context.Context, working *sync.WaitGroup, v Directory, source Source) {
+func (r *Replicator) start(ctx context.Context, working *sync.WaitGroup, v Directory, store *objects.Service) {
 	buckets := v.Replicated()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -150,8 +146,8 @@ func (r *Replicator) start(ctx context.Context, working *sync.WaitGroup, v Direc
 				r.supervisors[b.ID] = map[string]*supervisor{}
 			}
 			c := &supervisor{
-				r: r, source: source, woken: make(chan struct{}, 1),
-				route: replication.Route{Rows: r.o.Rows, Bucket: b.ID, Target: remote.ID},
+				r: r, store: store, source: store.Session(objects.Caller{Scope: quorumScope}), woken: make(chan struct{}, 1),
+				route: replication.Route{Rows: quorumScope.Bind(r.o.Rows), Bucket: b.ID, Target: remote.ID},
 				log:   r.o.Log.With("bucket", b.ID, "target", remote.Name),
 			}
 			c.consumer = outbox.Consumer{Queue: c.route.Waiting(), GapAfter: r.timing.gap}
@@ -234,11 +230,12 @@ const progressTimeout = 2 * time.Second
 // Progress returns the combined replication status of a version across all targets whose rules
 // select it, or Pending if the status cannot be determined. It reads no rows if the bucket has no
 // targets.
-func (r *Replicator) Progress(ctx context.Context, b *catalog.Bucket, v *objects.Info) (worst replication.Progress) {
+func (r *Replicator) Progress(ctx context.Context, scope metaapi.Scope, b *catalog.Bucket, v *objects.Info) (worst replication.Progress) {
 	if len(b.Remotes) == 0 {
 		return replication.NotCopied
 	}
-	ctx, cancel := context.WithTimeout(metaapi.WithQuorum(ctx), progressTimeout)
+	scope.Quorum = true
+	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
 	original := &replication.Original{Key: v.Key, Version: cmp.Or(v.VersionID, record.NullVersion), Modified: v.Modified, Latest: v.Latest}
 	if len(v.Tags) > 0 {
@@ -248,7 +245,7 @@ func (r *Replicator) Progress(ctx context.Context, b *catalog.Bucket, v *objects
 		if o := (targetConfig{remote: remote, rules: b.RulesFor(remote.ID)}); o.ruleFor(v, false) == nil {
 			continue
 		}
-		p, err := replication.Route{Rows: r.o.Rows, Bucket: b.ID, Target: remote.ID}.Progress(ctx, original, remote.Round)
+		p, err := replication.Route{Rows: scope.Bind(r.o.Rows), Bucket: b.ID, Target: remote.ID}.Progress(ctx, original, remote.Round)
 		if err != nil {
 			r.o.Log.DebugContext(ctx, "cannot access the replication state", "bucket", b.ID, "target", remote.Name, "error", err)
 		}

@@ -158,7 +158,7 @@ func (g *fixture) put(store *objects.Service, keys ...string) {
 	g.t.Helper()
 	for _, key := range keys {
 		in := objects.PutInput{Location: objects.Location{Bucket: g.route.Bucket, Key: key}, Body: text{strings.NewReader(key), md5.Sum([]byte(key))}}
-		if _, err := store.Put(g.t.Context(), in); err != nil {
+		if _, err := store.For(objects.Internal()).Put(g.t.Context(), in); err != nil {
 			g.t.Fatal(err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"time"
 
+	"hangar.example/hangar.git/services/gateway/internal/objects"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/outbox"
@@ -18,7 +19,8 @@ import (
 // is work and no other gateway holds the lease. Each supervisor runs on one goroutine.
 type supervisor struct {
 	r      *Replicator
-	source Source
+	store  *objects.Service
+	source *objects.Session // of store, in quorumScope
 	route  replication.Route
 	// consumer outlives replication sessions and remembers where to resume in the outbox, so that an
 	// object that makes every session fail cannot block other objects.

@@ -330,7 +330,7 @@ func (a *API) putBucketACL(c *call) (*httpd.Response, error) {
 }
 
 func (a *API) putObjectACL(c *call) (*httpd.Response, error) {
-	info, err := a.Store.Head(c.ctx, c.location())
+	info, err := c.store().Head(c.ctx, c.location())
 	if err != nil {
 		return nil, err
 	}
@@ -370,7 +370,7 @@ func (a *API) aclResponse(c *call, grants setting.ACL) *httpd.Response {
 }
 
 func (a *API) getObjectACL(c *call) (*httpd.Response, error) {
-	info, err := a.Store.Head(c.ctx, c.location())
+	info, err := c.store().Head(c.ctx, c.location())
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // admit authenticates and authorizes a request, and rejects features that are not implemented. The
@@ -109,7 +108,6 @@ func (a *API) admitToService(c *caller) error {
 			return err
 		}
 	}
-	c.ctx = metaapi.WithAdmission(c.ctx, &c.admission)
 	return a.refuseUnbuilt(a.newBucketForACL(c.request), c.headers)
 }
 
@@ -151,7 +149,8 @@ func (c *caller) authorizeBucket() (*call, error) {
 		return nil, err
 	}
 	admitted := &call{caller: c, bucket: bucket, needsObjectACL: listed}
-	c.ctx = admitted.withEventContext(metaapi.WithAdmission(c.ctx, &c.admission))
+	admitted.occasion = admitted.eventOccasion()
+	admitted.origin = admitted.replicationOrigin()
 	return admitted, nil
 }
 

@@ -23,6 +23,7 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/feature"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
 
@@ -37,7 +38,7 @@ const (
 type Options struct {
 	webapi.Options
 
-	Store   objects.Store
+	Store   objects.Provider
 	Buckets adminapi.Buckets
 	// Owner is the id that stands for whoever owns everything.
 	Owner string
@@ -64,7 +65,7 @@ type Options struct {
 	// Replication is asked only about buckets that have targets.
 	Replication ReplicationStatus
 	// Progress says how far a version is on its way to other stores; nil: no client is told.
-	Progress func(context.Context, *catalog.Bucket, *objects.Info) replication.Progress
+	Progress func(context.Context, metaapi.Scope, *catalog.Bucket, *objects.Info) replication.Progress
 }
 
 // API implements httpd.Handler.

@@ -11,7 +11,9 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/metaapi"
+	"hangar.example/hangar.git/shared/rows/replication"
 )
 
 // caller is an authenticated or anonymous request. Handlers of operations without a bucket receive
@@ -22,8 +24,8 @@ type caller struct {
 	identity *sigv4.Identity
 	// key is nil for a request without a signature.
 	key *catalog.Key
-	// admission is the authorization under which the request runs. The request's context carries the
-	// authorization to the metadata nodes.
+	// admission is the authorization under which the request runs. The metadata nodes enforce it: see
+	// call.store.
 	admission access.Admission
 	// facts are the values of the condition keys that all APIs share.
 	facts *webapi.Facts
@@ -55,6 +57,9 @@ type call struct {
 	// stale records whether the request read possibly stale data. The field is nil if stale reads are
 	// not allowed.
 	stale *metaapi.Stale
+	// occasion and origin are as in objects.Caller.
+	occasion *events.Occasion
+	origin   replication.Identity
 	// sseKey is the SSE-C key of the object, and sourceSSEKey is the SSE-C key of a copy's source.
 	// Both keys may be nil.
 	sseKey, sourceSSEKey *clientkey.Key
@@ -112,4 +117,17 @@ func (c *call) location() objects.Location {
 		at.Guard = aclReadGuard{c}
 	}
 	return at
+}
+
+// scope returns the scope of the request's row operations.
+func (c *call) scope() metaapi.Scope { return metaapi.Scope{Admission: &c.admission, Stale: c.stale} }
+
+// store returns the object operations on behalf of the request.
+func (c *call) store() objects.Store { return c.storeUnder(&c.admission) }
+
+// storeUnder is like store, for an object of a batch that has its own admission.
+func (c *call) storeUnder(admission *access.Admission) objects.Store {
+	scope := c.scope()
+	scope.Admission = admission
+	return c.api.Store.For(objects.Caller{Scope: scope, Occasion: c.occasion, Origin: c.origin})
 }

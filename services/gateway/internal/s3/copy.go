@@ -133,7 +133,7 @@ func (a *API) copyObject(c *call) (*httpd.Response, error) {
 	}
 	c.recordEncryption(c.sseKey == nil && a.encryptsAtRest(), c.keyName()) // which an early answer tells too
 	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
-		info, err := a.Store.Copy(ctx, in)
+		info, err := c.store().Copy(ctx, in)
 		if err != nil {
 			return nil, c.sourceHidden(ofMarker(err))
 		}

@@ -19,7 +19,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // deleteWorkers is how many deletions of one request are under way at once.
@@ -275,18 +274,18 @@ func (a *API) deleteSome(c *call, entries []deleteEntry, job []int, done []objec
 	if len(job) == 0 {
 		return
 	}
-	ctx := metaapi.WithAdmission(c.ctx, right)
+	store := c.storeUnder(right)
 	first := &entries[job[0]]
 	if len(job) == 1 {
 		cond, err := first.conditions()
 		if err == nil {
 			cond.Bypass = bypass
-			done[job[0]], err = a.Store.Delete(ctx, targets[0], cond)
+			done[job[0]], err = store.Delete(c.ctx, targets[0], cond)
 		}
 		done[job[0]].Err = err
 		return
 	}
-	for n, d := range a.Store.DeleteVersions(ctx, targets, bypass) {
+	for n, d := range store.DeleteVersions(c.ctx, targets, bypass) {
 		done[job[n]] = d
 	}
 }

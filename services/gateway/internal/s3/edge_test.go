@@ -160,7 +160,7 @@ type edge struct {
 	t     *testing.T
 	addr  string
 	dir   *directory
-	store objects.Store
+	store objects.Provider
 	stop  func()
 	api   *s3.API
 	seen  chan webapi.Outcome
@@ -168,9 +168,14 @@ type edge struct {
 	clockAhead atomic.Int64
 }
 
+// providerFunc implements objects.Provider.
+type providerFunc func(objects.Caller) objects.Store
+
+func (f providerFunc) For(by objects.Caller) objects.Store { return f(by) }
+
 type setup struct {
 	http  httpd.Config
-	store objects.Store
+	store objects.Provider
 	// disksEncrypted, unsealed, acls, behindTLS and region are settings of the API.
 	disksEncrypted bool
 	unsealed       func() error

@@ -1,8 +1,6 @@
 package s3
 
 import (
-	"context"
-
 	"hangar.example/hangar.git/shared/domain/setting"
 	"hangar.example/hangar.git/shared/rows/events"
 	"hangar.example/hangar.git/shared/rows/replication"
@@ -16,14 +14,18 @@ var eventOf = map[string]string{
 	putRetention: setting.RetentionEvent, putHold: setting.LegalHoldEvent,
 }
 
-// withEventContext adds the request's principal and event name to ctx, for event notifications and
-// replication.
-func (c *call) withEventContext(ctx context.Context) context.Context {
-	if len(c.bucket.Remotes) > 0 && c.replicates() {
-		ctx = replication.WithOrigin(ctx, replication.ParseIdentity(c.header(remote.HeaderOrigin)))
+// replicationOrigin returns the bucket from which the request replicates a change, if any.
+func (c *call) replicationOrigin() replication.Identity {
+	if len(c.bucket.Remotes) == 0 || !c.replicates() {
+		return ""
 	}
+	return replication.ParseIdentity(c.header(remote.HeaderOrigin))
+}
+
+// eventOccasion returns the request's principal and event name, or nil if nobody is notified.
+func (c *call) eventOccasion() *events.Occasion {
 	if len(c.bucket.Notifications) == 0 && (c.api.Watch == nil || !c.api.Watch.Watched(c.bucket.ID)) {
-		return ctx
+		return nil
 	}
 	event := eventOf[c.route.op]
 	if c.route.op == "CopyObject" && c.replicates() { // changes attributes and creates no version
@@ -36,7 +38,7 @@ func (c *call) withEventContext(ctx context.Context) context.Context {
 	if c.key != nil && c.key.ID != on.Key {
 		on.User = c.key.ID
 	}
-	return events.On(ctx, on)
+	return on
 }
 
 // endpoint returns the URL of the local address that received the request. The Host header is not

@@ -64,7 +64,7 @@ func (a *API) postObject(x *exchange) (*httpd.Response, error) {
 		return nil, err
 	}
 	in.Body = &sizedBody{Body: body, size: size}
-	info, err := a.Store.Put(c.ctx, in)
+	info, err := c.store().Put(c.ctx, in)
 	if err != nil {
 		return nil, err
 	}

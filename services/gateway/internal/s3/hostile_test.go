@@ -421,6 +421,8 @@ type broken struct {
 	list func(ctx context.Context) error
 }
 
+func (b *broken) For(objects.Caller) objects.Store { return b }
+
 func (b *broken) Get(context.Context, objects.GetInput) (objects.Info, io.ReadCloser, error) {
 	return b.get()
 }

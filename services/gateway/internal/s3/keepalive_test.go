@@ -25,6 +25,8 @@ type slow struct {
 	left   chan struct{} // signals a canceled copy
 }
 
+func (s *slow) For(objects.Caller) objects.Store { return s }
+
 func (s *slow) Copy(ctx context.Context, in objects.CopyInput) (objects.Info, error) {
 	select {
 	case err := <-s.finish:

@@ -126,7 +126,7 @@ func (a *API) page(c *call, in objects.ListInput) (objects.Listing, error) {
 	if in.Limit == 0 {
 		return objects.Listing{}, nil
 	}
-	return a.Store.List(c.ctx, in)
+	return c.store().List(c.ctx, in)
 }
 
 func (l *listing) begin(root string) {
@@ -241,7 +241,7 @@ func (a *API) listVersions(c *call) (*httpd.Response, error) {
 	}
 	var page objects.VersionListing
 	if in.Limit > 0 {
-		if page, err = a.Store.ListVersions(c.ctx, in); err != nil {
+		if page, err = c.store().ListVersions(c.ctx, in); err != nil {
 			return nil, err
 		}
 	}

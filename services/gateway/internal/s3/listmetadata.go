@@ -15,7 +15,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/s3xml"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/fault"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // metadataParam is MinIO's additional query parameter for listings. If its value is "true", the
@@ -71,7 +70,7 @@ func (l *listing) metadataOf(entry *objects.Info) (m listedMetadata, err error) 
 		return m, nil
 	}
 	// Unlike Head, Get decrypts metadata that is encrypted at rest.
-	info, _, err := c.api.Store.Get(metaapi.WithAdmission(c.ctx, right), objects.GetInput{Location: s.location(c.bucket), HeadOnly: true})
+	info, _, err := c.storeUnder(right).Get(c.ctx, objects.GetInput{Location: s.location(c.bucket), HeadOnly: true})
 	if fault.Is(err, fault.NotFound) && !errors.Is(err, access.ErrNoSuchBucket) {
 		return m, nil // deleted since it was listed
 	}

@@ -288,7 +288,7 @@ func (a *API) headWithLock(c *call) (objects.Info, error) {
 	if c.bucket.ObjectLock == nil {
 		return objects.Info{}, fail(invalidRequest, noLock)
 	}
-	info, err := a.Store.Head(c.ctx, c.location())
+	info, err := c.store().Head(c.ctx, c.location())
 	if err != nil {
 		err = c.deleteMarkerError(err, &info)
 	}

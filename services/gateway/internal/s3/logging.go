@@ -94,8 +94,8 @@ func (a *API) PutLog(ctx context.Context, l *setting.Logging, name string, lines
 	if err != nil {
 		return err
 	}
-	ctx = events.On(metaapi.WithAdmission(ctx, right), &events.Occasion{Event: events.Put, Key: l.Key})
-	_, err = a.Store.Put(ctx, objects.PutInput{
+	by := objects.Caller{Scope: metaapi.Scope{Admission: right}, Occasion: &events.Occasion{Event: events.Put, Key: l.Key}}
+	_, err = a.Store.For(by).Put(ctx, objects.PutInput{
 		Location: objects.Location{Bucket: target.ID, Key: name}, Body: body, Metadata: objects.Metadata{ContentType: "text/plain"},
 	})
 	return err

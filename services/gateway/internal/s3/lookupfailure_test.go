@@ -25,7 +25,9 @@ func (failingLookups) Head(context.Context, objects.Location) (objects.Info, err
 // denyByUnreadableTag stores the tagged object k, and denies an action on objects with its tag.
 func denyByUnreadableTag(t *testing.T, action string) *edge {
 	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
-	e := start(t, setup{store: failingLookups{store}})
+	e := start(t, setup{store: providerFunc(func(by objects.Caller) objects.Store {
+		return failingLookups{store.For(by)}
+	})})
 	e.wants("put", e.request(owner, http.MethodPut, "/photos/k", []byte("x"), "X-Amz-Tagging", "secret=yes"), http.StatusOK)
 	e.allow(`{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/*"},
 		{"Effect":"Deny","Principal":"*","Action":"` + action + `","Resource":"arn:aws:s3:::photos/*","Condition":{"StringEquals":{"s3:ExistingObjectTag/secret":"yes"}}}`)
@@ -58,18 +60,21 @@ func TestFailedTagLookupGrantsNothing(t *testing.T) {
 // keptAdmissions passes on the admission of each upload.
 type keptAdmissions struct {
 	failingLookups
+	by   objects.Caller
 	kept chan metaapi.Admission
 }
 
 func (s keptAdmissions) Put(ctx context.Context, in objects.PutInput) (objects.Info, error) {
-	s.kept <- metaapi.AdmissionOf(ctx)
+	s.kept <- s.by.Admission
 	return s.Store.Put(ctx, in)
 }
 
 func TestFailedTagLookupEndsAnEarlierAdmission(t *testing.T) {
 	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
 	kept := make(chan metaapi.Admission, 1)
-	e := start(t, setup{store: keptAdmissions{failingLookups{store}, kept}})
+	e := start(t, setup{store: providerFunc(func(by objects.Caller) objects.Store {
+		return keptAdmissions{failingLookups{store.For(by)}, by, kept}
+	})})
 	e.wants("put", e.request(owner, http.MethodPut, "/photos/k", []byte("x")), http.StatusOK)
 	e.allow(`{"Effect":"Deny","Principal":"*","Action":"s3:PutObject","Resource":"arn:aws:s3:::photos/*","Condition":{"StringEquals":{"s3:ExistingObjectTag/secret":"yes"}}}`)
 	if _, err := (<-kept).Current(t.Context(), e.dir.revision.Add(1)); !fault.Is(err, fault.Unavailable) {

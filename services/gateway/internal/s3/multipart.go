@@ -38,7 +38,7 @@ func (a *API) createUpload(c *call) (*httpd.Response, error) {
 	if _, err := c.wholeSize(); err != nil {
 		return nil, err
 	}
-	id, err := a.Store.CreateUpload(c.ctx, in)
+	id, err := c.store().CreateUpload(c.ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (a *API) uploadPart(c *call) (*httpd.Response, error) {
 	if in.Body, err = c.body(maxPutBytes); err != nil {
 		return nil, err
 	}
-	part, err := a.Store.UploadPart(c.ctx, in)
+	part, err := c.store().UploadPart(c.ctx, in)
 	if err != nil {
 		return nil, c.digestAsItCame(err)
 	}
@@ -123,7 +123,7 @@ func (a *API) uploadPartCopy(c *call) (*httpd.Response, error) {
 		}
 	}
 	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
-		part, err := a.Store.UploadPartCopy(ctx, in)
+		part, err := c.store().UploadPartCopy(ctx, in)
 		if err != nil {
 			return nil, c.sourceHidden(ofMarker(err))
 		}
@@ -240,7 +240,7 @@ func (a *API) completeUpload(c *call) (*httpd.Response, error) {
 		}
 	}
 	return a.serveWithKeepAlive(c, func(ctx context.Context) (*httpd.Response, error) {
-		info, err := a.Store.CompleteUpload(ctx, in)
+		info, err := c.store().CompleteUpload(ctx, in)
 		if err != nil {
 			return nil, err
 		}
@@ -282,7 +282,7 @@ func (a *API) abortUpload(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.Store.AbortUpload(c.ctx, c.location(), id); err != nil {
+	if err := c.store().AbortUpload(c.ctx, c.location(), id); err != nil {
 		return nil, err
 	}
 	return c.response(http.StatusNoContent, 0), nil
@@ -304,7 +304,7 @@ func (a *API) listParts(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.Store.ListParts(c.ctx, in)
+	page, err := c.store().ListParts(c.ctx, in)
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func (a *API) putObject(c *call) (*httpd.Response, error) {
 	if in.Body, err = c.body(maxPutBytes); err != nil {
 		return nil, err
 	}
-	info, err := a.Store.Put(c.ctx, in)
+	info, err := c.store().Put(c.ctx, in)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 	if err := a.checkIfRange(c, &in); err != nil {
 		return nil, err
 	}
-	info, reader, err := a.Store.Get(c.ctx, in)
+	info, reader, err := c.store().Get(c.ctx, in)
 	if c.deniedByObjectACL(&info, err) { // whatever else there is to say of it
 		if reader != nil {
 			err = reader.Close()
@@ -196,7 +196,7 @@ func (a *API) checkIfRange(c *call, in *objects.GetInput) error {
 	if want == "" || in.Range == nil {
 		return nil
 	}
-	info, err := a.Store.Head(c.ctx, in.Location)
+	info, err := c.store().Head(c.ctx, in.Location)
 	if c.deniedByObjectACL(&info, err) {
 		return denied(notInObjectACL)
 	}
@@ -272,7 +272,7 @@ func (a *API) remove(c *call) (done objects.Deleted, err error) {
 	if cond.Bypass, err = c.bypass(); err != nil {
 		return done, err
 	}
-	return a.Store.Delete(c.ctx, c.location(), cond)
+	return c.store().Delete(c.ctx, c.location(), cond)
 }
 
 func (a *API) deleteObject(c *call) (*httpd.Response, error) {
@@ -315,7 +315,7 @@ func (a *API) getAttributes(c *call) (*httpd.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, _, err := a.Store.Get(c.ctx, objects.GetInput{
+	info, _, err := c.store().Get(c.ctx, objects.GetInput{
 		Location: c.location(), If: c.readConditions(), HeadOnly: true, AllParts: asked["ObjectParts"], Secret: c.sseKey,
 	})
 	if err != nil {

@@ -163,7 +163,7 @@ func (a *API) alterReplica(c *call, r *objects.Replica) (*httpd.Response, error)
 	if err != nil {
 		return nil, err
 	}
-	info, err := a.Store.AlterReplica(c.ctx, c.location(), *r, with)
+	info, err := c.store().AlterReplica(c.ctx, c.location(), *r, with)
 	if err != nil {
 		return nil, ofMarker(err)
 	}
@@ -180,7 +180,7 @@ func (a *API) deleteReplica(c *call, r *objects.Replica) (objects.Deleted, error
 		version.setTags(nil, nil) // only a delete marker is purged, and it has no tags
 		r.MayPurge = c.admission.May(version.ask("DeleteObject", access.Write))
 	}
-	return a.Store.DeleteReplica(c.ctx, c.location(), *r, marker)
+	return c.store().DeleteReplica(c.ctx, c.location(), *r, marker)
 }
 
 // setReplicaHeaders adds a version's replication status to the response. The version's tags are
@@ -192,7 +192,7 @@ func (c *call) setReplicaHeaders(resp *httpd.Response, info *objects.Info, headO
 	if info.Replica {
 		resp.Set(hdrReplicaStatus, "REPLICA")
 	} else if headOnly && c.api.Progress != nil { // costs extra reads, so GET omits it
-		resp.Set(hdrReplicaStatus, c.api.Progress(c.ctx, c.bucket, info).String())
+		resp.Set(hdrReplicaStatus, c.api.Progress(c.ctx, c.scope(), c.bucket, info).String())
 	}
 	if len(info.Tags) > 0 && c.header(hdrTagDirective) == "ACCESS" && c.may("GetObjectTagging") {
 		tags := url.Values{}

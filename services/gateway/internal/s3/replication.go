@@ -8,11 +8,12 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/shared/cluster/catalog"
+	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/replication"
 )
 
 // ReplicationStatus returns the progress and backlog of one replication target of a bucket.
-type ReplicationStatus func(context.Context, *catalog.Bucket, *catalog.Remote) (replication.Status, error)
+type ReplicationStatus func(context.Context, metaapi.Scope, *catalog.Bucket, *catalog.Remote) (replication.Status, error)
 
 // replicationMetrics is MinIO's JSON format for `mc replicate status`.
 type replicationMetrics struct {
@@ -64,7 +65,7 @@ func (a *API) getReplicationMetrics(c *call) (*httpd.Response, error) {
 	m.Current.Targets = map[string]replicationStats{}
 	for i := range c.bucket.Remotes {
 		r := &c.bucket.Remotes[i]
-		s, err := a.Replication(c.ctx, c.bucket, r)
+		s, err := a.Replication(c.ctx, c.scope(), c.bucket, r)
 		if err != nil {
 			return nil, err
 		}

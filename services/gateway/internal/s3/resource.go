@@ -11,7 +11,6 @@ import (
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/policy"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // policyResource is the object or version on which an action is authorized.
@@ -94,16 +93,16 @@ func (s *policyResource) readTags() ([]objects.Tag, error) {
 		return nil, nil
 	}
 
-	info, err := s.c.api.Store.Head(s.c.lookupContext(), objects.Location{Bucket: b.ID, Key: s.at.key, VersionID: s.version})
+	info, err := s.c.api.lookups().Head(s.c.ctx, objects.Location{Bucket: b.ID, Key: s.at.key, VersionID: s.version})
 	if fault.Is(err, fault.NotFound) {
 		return nil, nil
 	}
 	return info.Tags, err
 }
 
-// lookupContext returns the context for reading the value of a policy condition. It has no admission,
-// because checking the admission may need that same value, which would deadlock.
-func (c *caller) lookupContext() context.Context { return metaapi.WithAdmission(c.ctx, nil) }
+// lookups returns the store for reading the value of a policy condition. It does not use the caller's
+// admission, because checking the admission may need that same value, which would deadlock.
+func (a *API) lookups() objects.Store { return a.Store.For(objects.Internal()) }
 
 // setTags sets the tags that all later evaluations see.
 func (s *policyResource) setTags(tags []objects.Tag, unreadable error) {

@@ -32,7 +32,10 @@ func (s failingOver) Put(ctx context.Context, in objects.PutInput) (objects.Info
 
 func startFailover(t *testing.T) *edge {
 	store := objects.New(metatest.NewRows(), blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})
-	return start(t, setup{store: failingOver{store, sync.OnceValue(time.Now)}})
+	began := sync.OnceValue(time.Now)
+	return start(t, setup{store: providerFunc(func(by objects.Caller) objects.Store {
+		return failingOver{store.For(by), began}
+	})})
 }
 
 // TestFailoverIsHidden: the SDKs' default of three attempts outlasts a failover of two seconds.

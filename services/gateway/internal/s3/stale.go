@@ -14,7 +14,7 @@ import (
 // operation only reads.
 func (c *call) allowStaleReads() {
 	if c.route.staleOK && bool(c.bucket.StaleReads) {
-		c.ctx, c.stale = metaapi.WithStale(c.ctx)
+		c.stale = new(metaapi.Stale)
 	}
 }
 

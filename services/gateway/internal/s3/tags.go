@@ -72,7 +72,7 @@ func settingTags(tags []objects.Tag) []setting.Tag {
 }
 
 func (a *API) getObjectTagging(c *call) (*httpd.Response, error) {
-	info, err := a.Store.Head(c.ctx, c.location())
+	info, err := c.store().Head(c.ctx, c.location())
 	if err != nil {
 		if e := describe(err); e.Name == noSuchKey.Name && !info.DeleteMarker { // S3 prefixes the key with the bucket in this error
 			return nil, failWith(noSuchKey, "", "Key", c.at.bucket+"/"+c.at.key)
@@ -127,7 +127,7 @@ func (a *API) deleteObjectTagging(c *call) (*httpd.Response, error) {
 
 // alter changes the attributes of a version, and responds with the given status.
 func (a *API) alter(c *call, status int, to objects.Alteration) (*httpd.Response, error) {
-	info, err := a.Store.Alter(c.ctx, c.location(), to)
+	info, err := c.store().Alter(c.ctx, c.location(), to)
 	if err != nil {
 		return nil, c.deleteMarkerError(err, &info)
 	}

@@ -26,7 +26,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // The headers with which MinIO's clients upload many objects as one tar archive.
@@ -257,7 +256,7 @@ func (u *extraction) put(key string, f *archive.File, from io.Reader) error {
 	if err != nil {
 		return err
 	}
-	info, err := u.api.Store.Put(metaapi.WithAdmission(u.ctx, right), in)
+	info, err := u.storeUnder(right).Put(u.ctx, in)
 	u.recordEncryption(info.Sealed, info.Metadata.KeyName)
 	return err
 }

@@ -82,7 +82,7 @@ func (c *caller) loadUpload() (*objects.Begun, error) {
 		if b == nil || err != nil {
 			return
 		}
-		u, err := c.api.Store.Begun(c.lookupContext(), objects.Location{Bucket: b.ID, Key: c.at.key}, id)
+		u, err := c.api.lookups().Begun(c.ctx, objects.Location{Bucket: b.ID, Key: c.at.key}, id)
 		switch {
 		case err == nil:
 			c.uploadState = &u

@@ -25,7 +25,7 @@ func (a *API) listUploads(c *call) (*httpd.Response, error) {
 	}
 	var page objects.UploadListing
 	if in.Limit > 0 {
-		page, err = a.Store.ListUploads(c.ctx, in)
+		page, err = c.store().ListUploads(c.ctx, in)
 	}
 	if errors.Is(err, objects.ErrUploadMarker) {
 		return nil, badArgument("upload-id-marker", in.AfterUpload, "Invalid uploadId marker")

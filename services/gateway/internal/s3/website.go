@@ -8,7 +8,6 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
-	"hangar.example/hangar.git/shared/rows/metaapi"
 )
 
 // websiteRoute is the route by which website visitors read objects.
@@ -39,7 +38,6 @@ func (a *API) readWebsiteObject(r *request) (*httpd.Response, error) {
 		return nil, err
 	}
 	c := &call{caller: visitor, bucket: bucket}
-	c.ctx = metaapi.WithAdmission(c.ctx, &c.admission)
 	c.allowStaleReads()
 	resp, err := a.read(c, r.req.Method == http.MethodHead)
 	if err != nil {

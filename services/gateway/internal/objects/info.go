@@ -1,0 +1,71 @@
+package objects
+
+import "hangar.example/hangar.git/shared/rows/record"
+
+// describer converts stored versions into the Info that clients get.
+type describer struct {
+	*settings
+	sealer *sealer
+}
+
+// headInfo is what a listing says of an object.
+func (s *describer) headInfo(at Location, h record.ObjectHead) Info {
+	at.Guard = nil
+	tag, _ := s.sealer.etag(&h) // without its key there is none to tell
+	info := Info{
+		Location:  at,
+		Version:   h.Version,
+		Size:      h.Size,
+		Modified:  h.Modified,
+		ETag:      tag,
+		Sealed:    h.Seal != record.SealID{},
+		Checksum:  Checksum{Algorithm: algorithms[h.Checksum], Composite: h.Composite},
+		Replica:   h.Replica,
+		Arrived:   h.Arrived,
+		PartCount: h.Parts,
+		Length:    h.Size,
+	}
+	if h.Composite {
+		info.Checksum.Parts = h.Parts
+	}
+	info.Metadata.StorageClass = h.StorageClass
+	info.Attributes, _ = s.sealer.attributesOf(at.Bucket, h.Attributes) // nor tags; who needs them comes by findBy
+	return info
+}
+
+// fullInfo is all that is known of an object.
+func (s *describer) fullInfo(at Location, h record.ObjectHead, b record.ObjectBody) Info {
+	info := s.headInfo(at, h)
+	info.Metadata = Metadata(b.Metadata)
+	if b.Metadata.Seal != "" {
+		info.Metadata.KeyName = s.sealer.keyNameOf(at, h.Version, b.Metadata.Seal)
+	}
+	info.Checksum.Value = b.Checksum
+	return info
+}
+
+// info is what clients are told of what was found.
+func (s *describer) info(at Location, f found) Info {
+	if f.head.Version.IsZero() {
+		return Info{}
+	}
+	if at.VersionID = ""; s.versioning(at.Bucket).Visible() {
+		at.VersionID = f.head.Name().String()
+	}
+	info := s.fullInfo(at, f.head, f.body)
+	info.Sealed = info.Sealed || f.managed
+	if f.Key == nil && (info.Metadata.Encrypted() || info.Sealed) {
+		info.Checksum.Value = nil
+	}
+	info.Latest, info.DeleteMarker = f.latest, f.head.Marker
+	return info
+}
+
+// made is where a version is that was just made. Clients are told of its id, unless it is
+// the null version.
+func (s *describer) made(at Location, h *record.ObjectHead) Location {
+	if at.VersionID = ""; h.Named {
+		at.VersionID = h.Name().String()
+	}
+	return at
+}
