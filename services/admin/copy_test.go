@@ -65,7 +65,7 @@ func walkCopies(t *testing.T, do doing) {
 	var rows adminapi.Rows
 	read(t, do(200, "ExportRows", "", adminapi.RowsRequest{Names: []adminapi.RowName{second.RowName, {Table: 1, Bucket: bucket, Key: []byte("none")}}}), &rows)
 	if len(heads.Rows) != 1 || string(heads.Rows[0].Head) != string(second.Head) || len(rows.Rows) != 2 || string(rows.Rows[0].Body) != string(second.Body) || rows.Rows[1] != nil {
-		t.Errorf("%+v, %+v", heads, rows)
+		t.Errorf("got %+v, %+v; want the second value, and no other row", heads, rows)
 	}
 	for _, spoil := range []func(*adminapi.Row){
 		func(r *adminapi.Row) { r.Bytes++ },
@@ -88,7 +88,7 @@ func walkCopies(t *testing.T, do doing) {
 	do(200, "DeleteKey", "?id="+key, nil)
 	a := do(200, "ImportControlRecords", "", saved)
 	if fmt.Sprint(a.json["deleted"]) != "[key."+key+"]" || a.json["written"] != 0.0 {
-		t.Errorf("%s", a.body)
+		t.Errorf("got %s, want one deleted key and nothing written", a.body)
 	}
 	adoptSettings(t, do)
 	do(400, "ImportControlRecords", "", m{"records": []m{{"key": "layout", "value": m{"format": 1, "data": m{}}}}})

@@ -53,7 +53,7 @@ func TestRestoreNoticeIsNoChange(t *testing.T) {
 		t.Errorf("the target was not told of the restore: %s", a.body)
 	}
 	if a := do(200, "ImportControlRecords", "", saved); a.json["kept"] != nil {
-		t.Errorf("%s", a.body)
+		t.Errorf("got %s, want no kept records", a.body)
 	}
 }
 

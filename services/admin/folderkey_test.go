@@ -31,12 +31,12 @@ func TestKeyForAFolder(t *testing.T) {
 	k := s.want(200, "POST", "/v2/CreateKey", folder(nil)).json
 	part := k["policyBuckets"].([]any)[0].(m)
 	if within := part["within"].(m); part["prefixes"].([]any)[0] != "in/" || within["read"] != true || within["write"] != false {
-		t.Errorf("%v", part)
+		t.Errorf("got %v, want read-only access to in/", part)
 	}
 	other := s.want(200, "POST", "/v2/CreateKey", m{"name": "other"}).json
 	ids := other["accessKeyId"].(string) + ",GKgone," + k["accessKeyId"].(string)
 	var got []m
 	if err := json.Unmarshal(s.want(200, "GET", "/v2/ListKeysInfo?ids="+ids, nil).body, &got); err != nil || len(got) != 2 || got[0]["name"] != "other" {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("got %v, %v; want two keys, the first named other", got, err)
 	}
 }

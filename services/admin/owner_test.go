@@ -20,7 +20,7 @@ func TestRootUser(t *testing.T) {
 			t.Fatal(err)
 		}
 		if k.ID != o.ID || k.Secret != o.Secret || !k.AllowCreateBucket {
-			t.Errorf("%+v", k)
+			t.Errorf("got %+v, want the same id and secret, allowed to create buckets", k)
 		}
 		v := s.mirrors[0].View()
 		for _, b := range v.Buckets() {

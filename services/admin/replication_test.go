@@ -46,7 +46,7 @@ func walkReplication(t *testing.T, do doing) {
 	}
 	status := do(200, "GetReplicationStatus", of, nil)
 	if all := status.json["targets"].([]any); len(all) != 10 || all[0].(m)["state"] != "copying" || all[1].(m)["state"] != "off" {
-		t.Errorf("%s", status.body)
+		t.Errorf("got %s, want 10 targets, the first copying and the second off", status.body)
 	}
 	for _, a := range []answer{set, status, do(200, "ListReplicationTargets", "", nil), do(200, "GetBucketInfo", "?globalAlias=replicated", nil)} {
 		if strings.Contains(string(a.body), secret) {

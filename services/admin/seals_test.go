@@ -26,6 +26,6 @@ func walkSeals(t *testing.T, s *site, do doing) {
 	do(400, "ChangeSealKey", "", m{"action": "reset"})
 	a := do(200, "GetSealStatus", "", nil)
 	if old := a.json["oldData"].(m); old["paused"] != true || old["tranquility"] != 5.0 || !strings.Contains(string(a.body), `"versions":2`) {
-		t.Errorf("%s", a.body)
+		t.Errorf("got %s, want paused, with tranquility 5 and 2 versions", a.body)
 	}
 }

@@ -15,10 +15,10 @@ func TestAdminAPIVersion1(t *testing.T) {
 	s.want(200, "PUT", "/v1/bucket/alias/local?alias=mine&id="+id+"&accessKeyId="+key, nil)
 	b := s.want(200, "GET", "/v1/bucket?globalAlias=pictures", nil).json
 	if b["id"] != id || len(b["globalAliases"].([]any)) != 2 {
-		t.Errorf("%v", b)
+		t.Errorf("got %v, want the same bucket with 2 global aliases", b)
 	}
 	if k := s.want(200, "GET", "/v1/key?search=old", nil).json; len(k["buckets"].([]any)[0].(m)["localAliases"].([]any)) != 1 {
-		t.Errorf("%v", k)
+		t.Errorf("got %v, want one local alias", k)
 	}
 	s.want(200, "DELETE", "/v1/bucket/alias/global?alias=photos&id="+id, nil)
 	s.want(200, "PUT", "/v1/bucket?id="+id, m{"quotas": m{"maxObjects": 5}})

@@ -51,7 +51,7 @@ func TestAnswers(t *testing.T) {
 					t.Fatal(err)
 				}
 				if err := service.Replay(harness.Context(t), c, names); err != nil {
-					t.Errorf("%s\n%v", file, err)
+					t.Errorf("%s\n%v; want no error", file, err)
 				}
 			})
 		}

@@ -101,7 +101,7 @@ func TestAuditOfMinIOsAdminAPI(t *testing.T) {
 	all := auditEntries(t, s.Admin, "--operation", "add-canned-policy")
 	if len(all) != 1 || all[0].Via != audit.ViaMinIO || all[0].Key != harness.AccessKey || all[0].Address != "127.0.0.1" ||
 		!slices.ContainsFunc(all[0].Changes, func(c audit.Change) bool { return c.Record == "policy.viewers" && c.After != nil }) {
-		t.Errorf("%+v", all)
+		t.Errorf("got %+v, want one entry through MinIO's API that creates policy.viewers", all)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestBucketLoggingAndUsage(t *testing.T) {
 	require.NoError(t, logTo("logs"))
 	got, err := c.GetBucketLogging(ctx, &s3.GetBucketLoggingInput{Bucket: aws.String(harness.Bucket)})
 	if err != nil || got.LoggingEnabled == nil || *got.LoggingEnabled.TargetBucket != "logs" || *got.LoggingEnabled.TargetPrefix != "log/" {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("got %+v, %v; want logging to logs with the prefix log/", got, err)
 	}
 	require.NoError(t, put(ctx, c, "a b", content(1, 1000)))
 	_, err = get(ctx, c, "a b")
@@ -247,7 +247,7 @@ func TestConsoleShowsLogs(t *testing.T) {
 		p.shows(text)
 	}
 	if all := auditEntries(t, s.Admin, "--operation", "CreateKey"); len(all) != 1 || all[0].Via != audit.ViaConsole {
-		t.Errorf("%+v", all)
+		t.Errorf("got %+v, want one entry through the console", all)
 	}
 	if said := operate(t, s.Admin, "events", "drop", "orders", harness.Bucket, "a", "--yes"); !strings.Contains(said, "dropped: 1") {
 		t.Error(said)

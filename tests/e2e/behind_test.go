@@ -75,10 +75,10 @@ func aGatewayThatSlept(ctx context.Context, t *testing.T, c *harness.Cluster) {
 	}
 	out, err := k.clients[sleeper].ListBuckets(ctx, &s3.ListBucketsInput{})
 	if err != nil || len(out.Buckets) != 1 {
-		t.Errorf("%+v, %v", out, err)
+		t.Errorf("got %+v, %v; want one bucket", out, err)
 	}
 	if item, err := itemsOf(t, c.K2V[sleeper], bucket, k).ReadItem(ctx, "p", "s"); err != nil || len(item.Values) != 1 {
-		t.Errorf("%+v, %v", item, err)
+		t.Errorf("got %+v, %v; want one value", item, err)
 	}
 }
 

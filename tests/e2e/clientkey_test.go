@@ -20,7 +20,7 @@ func TestClientKeys(t *testing.T) {
 	t.Parallel()
 	secrets, home := t.TempDir(), t.TempDir()
 	if out, err := exec.Command(harness.Bin(t, "hangar"), "init", "secrets", "--data", secrets, "--host", "127.0.0.1").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("expected the command to succeed, got %v:\n%s", err, out)
 	}
 	certificate, authority := filepath.Join(secrets, "balancer", "tls.pem"), filepath.Join(secrets, "ca.crt")
 	c := collect(t)

@@ -140,7 +140,7 @@ func TestEvents(t *testing.T) {
 	}
 	got, err := c.GetBucketNotificationConfiguration(ctx, &s3.GetBucketNotificationConfigurationInput{Bucket: aws.String(harness.Bucket)})
 	if err != nil || len(got.QueueConfigurations) != 2 || aws.ToString(got.QueueConfigurations[0].Id) != "texts" || len(got.QueueConfigurations[0].Filter.Key.FilterRules) != 2 {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("got %+v, %v; want 2 queues, the first named texts with 2 filter rules", got, err)
 	}
 	for _, key := range []string{"in/a b.txt", "out/a.txt"} {
 		if err := put(ctx, c, key, []byte("text")); err != nil {

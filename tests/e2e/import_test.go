@@ -110,7 +110,7 @@ func TestImport(t *testing.T) {
 	require.NoError(t, err)
 
 	if got := moveIn(t, to, bucket); got != (moved{Objects: 8, Copied: 8}) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want 8 of 8 objects copied", got)
 	}
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write", "--owner")
 	if got, want := history(ctx, t, now, bucket), history(ctx, t, old, bucket); got != want {

@@ -64,7 +64,7 @@ func TestImportSmall(t *testing.T) {
 		return true
 	}
 	if got := moveFrom(t, inFront(t, from.S3, count), to, 0, bucket, "--s3", inFront(t, to.S3, count)); got != (moved{Objects: int64(len(keys)), Copied: int64(len(keys))}) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want all objects copied", got)
 	}
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write", "--owner")
 	sameObjects(t, "the copy", everything(ctx, t, now, bucket), everything(ctx, t, old, bucket))

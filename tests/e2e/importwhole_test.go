@@ -164,7 +164,7 @@ func TestImportComparesHistories(t *testing.T) {
 		letters(ctx, t, old, bucket, key, "e-")
 	}
 	if got := moveIn(t, to, bucket); got.Failed != 0 || got.ChangedInTarget != 0 || got.OnlyInTarget != 3 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want no failed or changed objects, and 3 only in the target", got)
 	}
 	moveIn(t, to, bucket, "--delete")
 	hangarOn(t, to, 0, "bucket", "allow", bucket, harness.AccessKey, "--read", "--write", "--owner")

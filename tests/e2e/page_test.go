@@ -96,7 +96,7 @@ func TestUppy(t *testing.T) {
 	require.NoError(t, err)
 	type result struct{ Done, Failed []string }
 	if got := evaluate[result](p, fmt.Sprintf("upload(%s)", names)); len(got.Done) != len(files) || len(got.Failed) > 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want all files uploaded", got)
 	}
 	for name, size := range files {
 		head, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: &bucket, Key: aws.String("uppy/" + name)})

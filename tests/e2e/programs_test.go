@@ -48,7 +48,7 @@ func runProgram(t *testing.T, cmd *exec.Cmd) {
 	cmd.Env = programEnv(t, s, newBucket(t, s))
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("expected the command to succeed, got %v:\n%s", err, out)
 	}
 	t.Logf("%s", out)
 }

@@ -44,7 +44,7 @@ func TestProxies(t *testing.T) {
 		args = append(args, "--host", name)
 	}
 	if out, err := exec.Command(harness.Bin(t, "hangar"), args...).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("expected the command to succeed, got %v:\n%s", err, out)
 	}
 	certificate := filepath.Join(secrets, "balancer", "tls.pem")
 	for name, start := range map[string]func(*testing.T, string, string){"nginx": startNginx, "Caddy": startCaddy, "HAProxy": startHAProxy, "Traefik": startTraefik} {

@@ -219,7 +219,7 @@ func TestImportBesideReplication(t *testing.T) {
 			"HANGAR_ADMIN_ENDPOINT=" + m.hangar.Admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
 		}, harness.Bin(t, "hangar"), append([]string{"import", *m.from.Options().BaseEndpoint, m.bucket, "--s3", m.hangar.S3, "--accept-missing"}, more...)...)
 		if err != nil {
-			t.Fatalf("%s%v", out, err)
+			t.Fatalf("got %s%v; want success", out, err)
 		}
 	}
 	copyAll()

@@ -118,7 +118,7 @@ func copiesLatest(t *testing.T, from, to *side) {
 	from.put("c", "c")
 	w := from.replicate(to)
 	if status := from.awaitState("current"); status.Mode != "latest" || status.CopiedVersions != 2 {
-		t.Errorf("%+v", status)
+		t.Errorf("got %+v, want mode latest with 2 copied versions", status)
 	}
 	from.remove("a", from.put("a", "a mistake"))
 	from.tag("a", nil, "good")
@@ -244,7 +244,7 @@ func copiesManyPages(t *testing.T, from, to *side) {
 	from.put("next", "x")
 	from.replicate(to)
 	if status := from.awaitState("current"); status.CopiedVersions != 1011 {
-		t.Errorf("%+v", status)
+		t.Errorf("got %+v, want 1011 copied versions", status)
 	}
 	from.agree(to, true, "after the first copy")
 }

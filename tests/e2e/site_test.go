@@ -47,6 +47,6 @@ func TestSite(t *testing.T) {
 	require.NoError(t, err)
 	defer resp.Body.Close()
 	if b, err := io.ReadAll(resp.Body); resp.StatusCode != http.StatusNotFound || !strings.Contains(string(b), "Nothing here") {
-		t.Errorf("%d %s, %v", resp.StatusCode, b, err)
+		t.Errorf("got %d %s, %v; want status 404 with the error page", resp.StatusCode, b, err)
 	}
 }

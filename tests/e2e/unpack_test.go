@@ -37,7 +37,7 @@ func TestManyObjectsAtOnce(t *testing.T) {
 		found := 0
 		for o := range c.ListObjects(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
 			if found++; o.Err != nil || o.Size != 3 {
-				t.Errorf("%+v", o)
+				t.Errorf("got %+v, want an object of 3 bytes", o)
 			}
 		}
 		if info, err := c.StatObject(ctx, bucket, prefix+"7", minio.StatObjectOptions{}); found != count || err != nil || info.ContentType != "text/x" {

@@ -113,7 +113,7 @@ func TestAdmissionWaits(t *testing.T) {
 		return nil
 	}
 	if got, err := a.Current(t.Context(), 6); got != 6 || err != nil {
-		t.Errorf("%d, %v", got, err)
+		t.Errorf("got %d, %v; want revision 6", got, err)
 	}
 	if _, err := a.Current(t.Context(), 7); !fault.Is(err, fault.Unavailable) {
 		t.Errorf("a wait in vain: %v", err)

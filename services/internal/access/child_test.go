@@ -56,7 +56,7 @@ func TestDerivedKeysInheritPermissions(t *testing.T) {
 	who := Who{KeyID: "app", Child: Child{"ci", "s"}}
 	var a Admission
 	if k, err := a.Admit(t.Context(), from, func() time.Time { return now }, v, who); err != nil || k.ID != "app" {
-		t.Fatalf("%+v, %v", k, err)
+		t.Fatalf("got %+v, %v; want the key app", k, err)
 	}
 	if _, err := a.Bucket(t.Context(), Ask{Bucket: "photos", Need: Write, Action: "s3:PutObject", Key: "k"}); !fault.Is(err, fault.Denied) {
 		t.Errorf("beyond its policy: %v", err)

@@ -133,7 +133,7 @@ func TestSecretsFollowTheFileButNotPastARotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	if result, err := s.try(file, plain); err != nil || len(result.Failures) != 1 || !strings.Contains(result.Failures[0], "rotated by hand") {
-		t.Fatalf("%+v, %v", result, err)
+		t.Fatalf("got %+v, %v; want one failure about a manual rotation", result, err)
 	}
 	s.expectS3(403, "app", secondSecret, http.MethodGet, "photos")
 
@@ -150,7 +150,7 @@ func TestConcurrentRuns(t *testing.T) {
 	for range 4 {
 		runs.Go(func() {
 			if result, err := s.try(file, prune); err != nil || len(result.Failures) > 0 {
-				t.Errorf("%v, %q", err, result.Failures)
+				t.Errorf("got %v, %q; want no failures", err, result.Failures)
 			}
 		})
 	}

@@ -88,7 +88,7 @@ func (s *server) apply(text string, o apply.Options) string {
 	s.t.Helper()
 	result, err := s.try(text, o)
 	if err != nil || len(result.Failures) > 0 {
-		s.t.Fatalf("%v, %q", err, result.Failures)
+		s.t.Fatalf("got %v, %q; want no failures", err, result.Failures)
 	}
 	var lines []string
 	for _, c := range result.Changes {

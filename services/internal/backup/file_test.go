@@ -64,7 +64,7 @@ func TestDamageOfAFileIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := unpackLines[string](packed); err != nil || !slices.Equal(got, []string{"a", "b"}) {
-		t.Fatalf("%v, %v", got, err)
+		t.Fatalf("got %v, %v; want the lines a and b", got, err)
 	}
 	for i := range packed {
 		bad := slices.Clone(packed)

@@ -137,7 +137,7 @@ func TestSharesCoverAllFilesAndDamageIsRemembered(t *testing.T) {
 		require.NoError(t, err)
 	}
 	if taken, err := backup.Take(ctx, s.Store, p, nightly); err != nil || taken.Damaged != 3 {
-		t.Errorf("%+v, %v", taken, err)
+		t.Errorf("got %+v, %v; want 3 damaged objects", taken, err)
 	}
 	require.NoError(t, verify(ctx, p))
 }

@@ -14,7 +14,7 @@ func TestHolePunchingProbe(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := mounted(t, name)
 			if got, err := probeHolePunching(dir); err != nil || got != gives {
-				t.Errorf("%v, %v", got, err)
+				t.Errorf("got %v, %v; want %v", got, err, gives)
 			}
 			if left, err := os.ReadDir(dir); err != nil || len(left) > 1 { // lost+found
 				t.Error(left, err)

@@ -95,7 +95,7 @@ func TestRescueSkipsAnUnchangedDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := l.Rescue(); err != nil || !l.intactAt.Equal(old.Truncate(time.Nanosecond)) {
-		t.Errorf("%v, %v", err, l.intactAt)
+		t.Errorf("got %v, %v; want an unchanged time of the last intact state", err, l.intactAt)
 	}
 	files, err := os.ReadDir(dir)
 	if err != nil || len(files) != 4 {

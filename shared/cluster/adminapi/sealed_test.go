@@ -88,7 +88,7 @@ func TestEncryptedRequests(t *testing.T) {
 	request := rpc.Message{Head: []byte("a password")}
 	answer, err := SealedCaller(link, with).Call(t.Context(), to, request)
 	if err != nil || string(answer.Head) != "ok" || !bytes.Equal(answer.Payload, request.Head) {
-		t.Fatalf("%+v, %v", answer, err)
+		t.Fatalf("got %+v, %v; want ok, with the request's head as payload", answer, err)
 	}
 	for _, m := range link.seen {
 		if bytes.Contains(append(m.Head, m.Payload...), request.Head) {

@@ -30,7 +30,7 @@ func TestRateFollowsTheLocalTimeOfDay(t *testing.T) {
 	}
 	retryAt, err := json.Marshal(l)
 	if err != nil || !strings.Contains(string(retryAt), `{"from":"01:00","to":"06:00","bitsPerSecond":40000000}`) || strings.Contains(string(retryAt), "receive") {
-		t.Errorf("%s, %v", retryAt, err)
+		t.Errorf("got %s, %v; want the night's limit, and none for receiving", retryAt, err)
 	}
 }
 

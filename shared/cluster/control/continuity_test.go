@@ -263,7 +263,7 @@ func TestExportFileKeepsOlderExports(t *testing.T) {
 	}
 	exportFile := &exportFile{file: file, log: quiet}
 	if c, err := exportFile.load(nil); c != nil || err != nil {
-		t.Fatalf("%v, %v", c, err)
+		t.Fatalf("got %v, %v; want no state and no error", c, err)
 	}
 	if _, err := os.Stat(secret); !os.IsNotExist(err) {
 		t.Errorf("an unfinished copy stays: %v", err)
@@ -316,7 +316,7 @@ func TestExportOfAnEarlierReleaseIsRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if c.Cluster == "" || c.Revision != 10 || c.state.access != 10 || len(c.state.snapshot(emptyView()).Keys()) != 2 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want revision 10 with 2 keys", c)
 	}
 	if head, err := readHeaderOf(c.File); err != nil || head.Cluster != c.Cluster {
 		t.Errorf("its header says cluster %s, %v", head.Cluster, err)

@@ -26,7 +26,7 @@ func TestFeatureLevelRises(t *testing.T) {
 	}
 	c := b.sync(s, m).Cluster
 	if err := c.Require(feature.Settings, "This"); c.Level != feature.Released || !fault.Is(err, fault.NotImplemented) {
-		t.Errorf("%+v: %v", c, err)
+		t.Errorf("got %+v: %v; want the released level and NotImplemented", c, err)
 	}
 	for _, l := range []feature.Level{feature.Settings, feature.Released} { // the level never decreases
 		if _, err := s.RaiseLevel(ctx(t), l); err != nil {
@@ -38,7 +38,7 @@ func TestFeatureLevelRises(t *testing.T) {
 	}
 	c = b.sync(s, m).Cluster
 	if err := c.Require(feature.Settings, "This"); c.Level != feature.Settings || c.ID != "one" || err != nil {
-		t.Errorf("%+v: %v", c, err)
+		t.Errorf("got %+v: %v; want cluster one at the level of settings", c, err)
 	}
 	if err := m.Export(kept); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func TestSecretRotation(t *testing.T) {
 	now := first.Created
 	second, _, err := s.RenewKey(ctx(t), first.ID, now, time.Hour)
 	if err != nil || second.Secret == first.Secret || second.Name != "app" {
-		t.Fatalf("%v, %v", second, err)
+		t.Fatalf("got %v, %v; want a new secret for the key app", second, err)
 	}
 	if f := second.FormerAt(now); f == nil || f.Secret != first.Secret || second.FormerAt(now.Add(time.Hour)) != nil {
 		t.Errorf("the old secret is %+v", f)
@@ -33,11 +33,11 @@ func TestSecretRotation(t *testing.T) {
 	for range 2 {
 		ended, _, err := s.EndFormerSecret(ctx(t), first.ID)
 		if err != nil || ended.Former != nil || ended.Secret != third.Secret {
-			t.Errorf("%v, %v", ended, err)
+			t.Errorf("got %v, %v; want the newest secret and no former one", ended, err)
 		}
 	}
 	if last, _, err := s.RenewKey(ctx(t), first.ID, now, 0); err != nil || last.Former != nil || last.Secret == third.Secret {
-		t.Errorf("%v, %v", last, err)
+		t.Errorf("got %v, %v; want a new secret and no former one", last, err)
 	}
 	if _, _, err := s.RenewKey(ctx(t), "GKnobody", now, 0); !fault.Is(err, fault.NotFound) {
 		t.Error(err)

@@ -69,7 +69,7 @@ func TestARootKeyIsReplaced(t *testing.T) {
 		r := open(t, k, root)
 		opensAll(t, r)
 		if plain, err := r.Unseal(secret, "here"); err != nil || string(plain) != "secret" {
-			t.Errorf("%q, %v", plain, err)
+			t.Errorf("got %q, %v; want the plaintext", plain, err)
 		}
 	}
 	if _, err := open(t, k, old).Root(); !errors.Is(err, sealkey.ErrMissing) || !strings.Contains(err.Error(), young.ID().String()) {

@@ -131,7 +131,7 @@ func TestUpload(t *testing.T) {
 		got := Upload(c.rules, c.key, started)
 		if len(c.want) > len("2006-01-02") {
 			if got.Passed(at(t, "9999-01-01")) {
-				t.Errorf("%+v: %v", c.rules, got)
+				t.Errorf("%+v: got %+v, want no expiry", c.rules, got)
 			}
 			continue
 		}

@@ -16,7 +16,7 @@ func TestSplit(t *testing.T) {
 	old := born.Begin(one([]object.NodeID{a, b, c}, []uint16{0, 1}, []uint16{0, 2})).End(false)
 	split := old.Split(3)
 	if split.Partitions() != 8 || split.BornBits() != 1 || split.Epoch != old.Epoch {
-		t.Fatalf("%+v", split)
+		t.Fatalf("got %+v, want 8 partitions from 1 initial bit, in the same epoch", split)
 	}
 	for p := range Partition(8) {
 		for _, n := range split.Nodes {

@@ -48,7 +48,7 @@ func TestFilterValuesAreURLEncoded(t *testing.T) {
 		{minio, "new+files/", "", "new files/a", false}, {minio, "new+files/", "", "new+files/a", true},
 	} {
 		if n := (Notification{ARN: c.arn, Prefix: c.prefix, Suffix: c.suffix}); n.About(c.key) != c.want {
-			t.Errorf("%+v", c)
+			t.Errorf("%+v: got %t, want %t", c, !c.want, c.want)
 		}
 	}
 }

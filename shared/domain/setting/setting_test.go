@@ -21,7 +21,7 @@ func TestEverySettingIsAField(t *testing.T) {
 	}
 	for _, k := range Kinds() {
 		if !fields[k.About().Name] || k.About().Title == "" {
-			t.Errorf("%+v", k.About())
+			t.Errorf("got %+v, want a known name and a title", k.About())
 		}
 		delete(fields, k.About().Name)
 	}

@@ -29,7 +29,7 @@ func takeNone(_ context.Context, _ string, all []outbox.Entry) []outbox.Entry { 
 func TestCommonOutboxStoredFormat(t *testing.T) {
 	const head = "\x02\x06reader\x05first\x07another\x06second"
 	if string(forBoth.Text) != head+"1" || forBoth.List != 161 || forBoth.Name != "\x81\x1c\x9d\xc5\x00\x00" {
-		t.Errorf("%q", forBoth)
+		t.Errorf("got %q, want the text, list and name of the stored format", forBoth)
 	}
 	for cut := range len(head) {
 		rows, short := metatest.NewRows(), forBoth
@@ -59,7 +59,7 @@ func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 	leave(t, rows, "z", own)
 	q := outbox.Queue{Rows: rows, Bucket: bucket, Reader: reader, Common: true}
 	if b, err := q.Next(t.Context(), ""); err != nil || len(b.Entries) != 1 || b.Entries[0].Key != "a" {
-		t.Fatalf("%+v, %v", b, err)
+		t.Fatalf("got %+v, %v; want one entry for a", b, err)
 	}
 	if n, err := q.Backlog(t.Context()); n != many+3 || err != nil {
 		t.Errorf("%d wait, %v", n, err)
@@ -76,7 +76,7 @@ func TestOwnEntriesWaitForCommonEntries(t *testing.T) {
 	}
 	b, err := q.Next(t.Context(), "z")
 	if err != nil || len(b.Entries) != 2 || fmt.Sprint(b.Entries[0]) != fmt.Sprint(unsorted.Entries[0]) || b.Entries[0].Terms != "first" {
-		t.Errorf("%+v, %v", b, err)
+		t.Errorf("got %+v, %v; want 2 entries, the first unchanged", b, err)
 	}
 }
 

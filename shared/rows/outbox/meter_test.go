@@ -47,7 +47,7 @@ func TestFullOutbox(t *testing.T) {
 	}
 	b, err := q.Next(t.Context(), "")
 	if err != nil || !b.Gap || len(b.Entries) != most {
-		t.Fatalf("%+v, %v", b, err)
+		t.Fatalf("got %+v, %v; want a full batch with a gap", b, err)
 	}
 	full() // a writer drops more changes
 	if err := q.Mended(t.Context(), gap); err != nil {
@@ -61,6 +61,6 @@ func TestFullOutbox(t *testing.T) {
 		t.Fatal(err)
 	}
 	if gap, err = q.Gap(t.Context()); err != nil || !gap.Since.IsZero() {
-		t.Errorf("%v, %v", gap, err)
+		t.Errorf("got %v, %v; want no gap", gap, err)
 	}
 }

@@ -158,7 +158,7 @@ func TestRestoreRepairsALostVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m, err := w.s.Match(t.Context(), w.at, &saved, true); err != nil || !m.Lost {
-		t.Fatalf("%+v, %v", m, err)
+		t.Fatalf("got %+v, %v; want a lost version", m, err)
 	}
 	// The backup has the version under another content id, as a backup of a replication target does.
 	saved.Given, saved.Version, saved.Repair = saved.Name(), record.NextContentID(saved.Version), true

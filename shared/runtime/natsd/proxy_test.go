@@ -38,7 +38,7 @@ func TestProxyGivesTheRightsOfOneUser(t *testing.T) {
 			go func() { _ = s.Proxy(far, "low") }()
 			answers := bufio.NewReader(near)
 			if info, err := answers.ReadString('\n'); err != nil || !strings.HasPrefix(info, "INFO") {
-				t.Fatalf("%q, %v", info, err)
+				t.Fatalf("got %q, %v; want an INFO line", info, err)
 			}
 			go fmt.Fprint(near, c.says)
 			got, err := answers.ReadString('\n')

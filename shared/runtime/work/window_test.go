@@ -109,7 +109,7 @@ func TestJobRunsAfterAMissedWindow(t *testing.T) {
 		{"off", night, 23 * time.Hour, 24 * time.Hour, false},
 	} {
 		if got := window(t, c.window).Due(c.now, c.ago, c.every); got != c.want {
-			t.Errorf("%+v: %v", c, got)
+			t.Errorf("%+v: got %t, want %t", c, got, c.want)
 		}
 	}
 }

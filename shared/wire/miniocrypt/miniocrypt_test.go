@@ -16,7 +16,7 @@ func TestEncryptedByMC(t *testing.T) {
 		t.Fatal(err)
 	}
 	if plain, err := Open("appsecret123", sealed); err != nil || string(plain) != `{"secretKey":"x","status":"enabled"}` {
-		t.Errorf("%q, %v", plain, err)
+		t.Errorf("got %q, %v; want the plaintext", plain, err)
 	}
 	if _, err := Open("another", sealed); !errors.Is(err, ErrNotAuthentic) {
 		t.Errorf("with another secret: %v", err)

@@ -28,12 +28,12 @@ func TestWaysReportsTransports(t *testing.T) {
 		to := rpc.Target{Subject: subject(n.Node()), Nodes: []object.NodeID{n.Node()}, Bulk: time.Minute}
 		client.Settle(within(t, 20*time.Second), to)
 		if m, err := client.Call(t.Context(), to, rpc.Message{Payload: []byte("x")}); err != nil || string(m.Payload) != "x" {
-			t.Errorf("%q, %v", m.Payload, err)
+			t.Errorf("got %q, %v; want the payload x", m.Payload, err)
 		}
 	}
 	for _, w := range client.Ways() {
 		if (w.Why == "") != (w.To == open.Node()) {
-			t.Errorf("%+v", w)
+			t.Errorf("got %+v, want a reason for every node but the open one", w)
 		}
 	}
 }

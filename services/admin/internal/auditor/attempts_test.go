@@ -51,7 +51,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 			}
 		}
 		if err != nil || counts["ListKeys"] != perCaller+perHour || counts["SignIn"] != 2 || leftOut != `{"refusals":990,"signIns":0}{"refusals":950,"signIns":0}` {
-			t.Errorf("%v %s, %v", counts, leftOut, err)
+			t.Errorf("got %v %s, %v; want capped ListKeys entries, 2 sign-ins, and 990 and 950 omitted refusals", counts, leftOut, err)
 		}
 	})
 }

@@ -72,7 +72,7 @@ func TestEntriesOutliveTheProcess(t *testing.T) {
 	}
 	all, _, err := audit.Changes.Read(t.Context(), o.Rows, audit.Filter{}, "")
 	if err != nil || len(all) != 3 || all[0].Operation != "UpdateClusterLayout" || all[2].Operation != "ApplyClusterLayout" {
-		t.Errorf("%+v, %v", all, err)
+		t.Errorf("got %+v, %v; want 3 entries from UpdateClusterLayout to ApplyClusterLayout", all, err)
 	}
 }
 
@@ -107,7 +107,7 @@ func TestPrunerSchedule(t *testing.T) {
 		after(2*day, 2, 0)
 		report, err := usage.Report(t.Context(), a.o.Rows, usage.Query{Step: usage.Day, From: time.Now().Add(-time.Hour), Until: time.Now()})
 		if err != nil || len(report) != 1 || report[0].StoredBytes != 7 {
-			t.Errorf("%+v, %v", report, err)
+			t.Errorf("got %+v, %v; want one entry with 7 stored bytes", report, err)
 		}
 	})
 }

@@ -74,7 +74,7 @@ func TestClockMovesBackwards(t *testing.T) {
 	h.Add(gateway, Requests, 2, noon.Add(3*Step))
 	h.Add(gateway, Requests, 4, noon.Add(Step))
 	if got := last(h, noon.Add(4*Step), Requests, 5); got != "[1 4 -1 -1 -1]" {
-		t.Errorf("%s", got)
+		t.Errorf("got %s, want [1 4 -1 -1 -1]", got)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestMerge(t *testing.T) {
 		}
 	}
 	if got := last(two, noon.Add(2*Step), Requests, 4); got != "[-1 5 7 9]" {
-		t.Errorf("%s", got)
+		t.Errorf("got %s, want [-1 5 7 9]", got)
 	}
 	if err := two.Merge(bytes.NewReader(written.Bytes()[:20]), noon); err == nil {
 		t.Error("half a record is taken")

@@ -122,7 +122,7 @@ func TestRejectedEventsDoNotBlockOthers(t *testing.T) {
 		}
 	}
 	if _, err := c.pass(t.Context()); err != nil || len(s.Warnings()) > 0 {
-		t.Errorf("%v, %v", err, s.Warnings())
+		t.Errorf("got %v, %v; want no error and no warnings", err, s.Warnings())
 	}
 }
 

@@ -124,7 +124,7 @@ func FuzzNames(f *testing.F) {
 	f.Add(archived(f, tar.Header{Name: "a", Typeflag: tar.TypeReg}))
 	f.Fuzz(func(t *testing.T, packed []byte) {
 		if got, err := names(bytes.NewReader(packed)); err != nil && !fault.Is(err, fault.Invalid) {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf("got %q, %v; want success or Invalid", got, err)
 		}
 	})
 }

@@ -229,7 +229,7 @@ func TestPausedDownloadsOverHTTP(t *testing.T) {
 			io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 			resp, err := http.ReadResponse(bufio.NewReader(c), nil)
 			if err != nil || resp.StatusCode != http.StatusOK {
-				t.Fatalf("%v, %v", resp, err)
+				t.Fatalf("got %v, %v; want status 200", resp, err)
 			}
 			return resp.Body
 		}

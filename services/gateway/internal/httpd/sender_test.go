@@ -36,7 +36,7 @@ func TestStallTimeoutCountsFromTheLastByte(t *testing.T) {
 				resp := &Response{Status: http.StatusOK, Stream: io.NopCloser(bytes.NewReader(make([]byte, size))), Length: size}
 				New(Config{}, answer{}, slog.New(slog.DiscardHandler)).write(&exchange, &Request{Headers: c.headers}, resp)
 				if _, err := io.Copy(exchange.Conn(), exchange.Response.BodyStream()); (err == nil) != c.complete {
-					t.Errorf("%+v: %v", c, err)
+					t.Errorf("%+v: got error %v, want complete = %t", c, err, c.complete)
 				}
 			}()
 			for err := error(nil); err == nil; time.Sleep(c.pause) {

@@ -235,7 +235,7 @@ func TestEncryptingWithOtherTags(t *testing.T) {
 	tags := []Tag{{Key: "a", Value: "b"}}
 	info, err := w.Copy(t.Context(), CopyInput{Source: w.at("k"), Target: w.at("k"), Secret: k, Attributes: Attributes{Tags: tags}, ReplaceTags: true})
 	if err != nil || !slices.Equal(info.Tags, tags) {
-		t.Fatalf("%v, %v", info.Tags, err)
+		t.Fatalf("got %v, %v; want the same tags", info.Tags, err)
 	}
 	w.reveals(t, "k", k, content0(100))
 }

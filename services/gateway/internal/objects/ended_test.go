@@ -80,14 +80,14 @@ func TestUploadWithoutAnAlgorithm(t *testing.T) {
 	parts := []CompletePart{w.part(t, "k", id, 1, content0(30), ""), w.part(t, "k", id, 2, content0(20), SHA1)}
 	copied, err := w.UploadPartCopy(t.Context(), PartCopyInput{Location: w.at("k"), Upload: id, Number: 3, Source: w.at("source")})
 	if err != nil || copied.ETag != source.ETag || copied.Checksum.Algorithm != "" {
-		t.Fatalf("%+v, %v", copied, err)
+		t.Fatalf("got %+v, %v; want the source's ETag and no checksum", copied, err)
 	}
 	if parts[0].Checksum.Algorithm != "" || !sameSum(parts[1].Checksum, sumOf(SHA1, content0(20))) {
 		t.Errorf("parts answered %+v", parts)
 	}
 	list, err := w.ListParts(t.Context(), ListPartsInput{Location: w.at("k"), Upload: id, Limit: 10})
 	if err != nil || len(list.Parts) != 3 || list.Parts[1].Checksum.Algorithm != "" {
-		t.Errorf("%+v, %v", list, err)
+		t.Errorf("got %+v, %v; want 3 parts, the second without a checksum", list, err)
 	}
 	parts = append(parts, CompletePart{Number: 3, ETag: copied.ETag})
 	if _, err := w.finishUpload("k", id, parts...); !errors.Is(err, ErrInvalidPart) {
@@ -101,7 +101,7 @@ func TestUploadWithoutAnAlgorithm(t *testing.T) {
 	}
 	info, err := w.finishUpload("k", id, parts...)
 	if err != nil || !sameSum(info.Checksum, sumOf(CRC64NVME, whole)) {
-		t.Errorf("%+v, %v", info.Checksum, err)
+		t.Errorf("got %+v, %v; want the CRC64NVME of the whole content", info.Checksum, err)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestPartsOfAnOlderGateway(t *testing.T) {
 	}
 	info, err := w.finishUpload("k", id, part)
 	if err != nil || info.Checksum.Algorithm != "" {
-		t.Errorf("%+v, %v", info.Checksum, err)
+		t.Errorf("got %+v, %v; want no checksum", info.Checksum, err)
 	}
 	w.wants(t, "k", content0(30))
 }
@@ -214,6 +214,6 @@ func TestTheLargestObject(t *testing.T) {
 	}
 	list, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 1})
 	if err != nil || list.Objects[0].Size != info.Size {
-		t.Errorf("%+v, %v", list, err)
+		t.Errorf("got %+v, %v; want the object's size in the listing", list, err)
 	}
 }

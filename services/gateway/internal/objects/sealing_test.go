@@ -116,7 +116,7 @@ func TestEncryptedObjectsLeakNoPlaintext(t *testing.T) {
 	}
 	look("after it")
 	if got := w.wants(t, "parts", slices.Concat(large, small)); got.Metadata.User["a"] != mark {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want the upload's user metadata", got)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestMissingKey(t *testing.T) {
 		}
 		page, err := w.List(t.Context(), ListInput{Bucket: w.bucket, Limit: 9})
 		if err != nil || page.Objects[0].ETag != "" || page.Objects[0].Size != 100_000 {
-			t.Errorf("%+v, %v", page, err)
+			t.Errorf("got %+v, %v; want 100000 bytes and no ETag", page, err)
 		}
 		w.put(t, "other", content0(10))
 		w.wants(t, "other", content0(10))

@@ -49,7 +49,7 @@ func TestExampleOfAWS(t *testing.T) {
 		"policy": "x", "x-amz-signature": "x", "x-ignore-this": "x", "x-amz-checksum-sha256": "x",
 	}, now)
 	if err != nil || size != (postpolicy.Size{Least: 1 << 20, Most: 10 << 20}) {
-		t.Errorf("%+v, %v", size, err)
+		t.Errorf("got %+v, %v; want 1 to 10 MiB", size, err)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestSizeRangeAndExpiration(t *testing.T) {
 		t.Fatal(err)
 	}
 	if size, err := p.Check(nil, now); err != nil || size != (postpolicy.Size{Least: 5, Most: 8}) {
-		t.Errorf("%+v, %v", size, err)
+		t.Errorf("got %+v, %v; want 5 to 8 bytes", size, err)
 	}
 	for _, at := range []string{"2026-03-04T05:06:07Z", "2026-03-04T07:06:07.000+02:00", "2007-12-01T12:00:00.000Z"} {
 		p, err := parse(t, `{"expiration": "`+at+`", "conditions": []}`)

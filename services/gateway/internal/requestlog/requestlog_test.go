@@ -81,7 +81,7 @@ func TestFailedLogWritesAreRetriedOrCountedAsLost(t *testing.T) {
 	trail.Observe(o)
 	if !deliver(fault.New(fault.Indeterminate, "")) || deliver(nil) || deliver(nil) || len(names) != 2 || names[0] != names[1] || len(trail.Warnings()) != 0 ||
 		!regexp.MustCompile(`^p/000000000000/home/photos/2026/02/06/2026-02-06-00-00-00-[0-9A-F]{16}$`).MatchString(names[0]) {
-		t.Errorf("%q, %v", names, trail.Warnings())
+		t.Errorf("got %q, %v; want two deliveries under the same partitioned name, and no warnings", names, trail.Warnings())
 	}
 	trail.Observe(o)
 	again := deliver(fault.New(fault.Denied, ""))

@@ -130,7 +130,7 @@ func TestClientKeysNeedTLS(t *testing.T) {
 		e := start(t, setup{behindTLS: c.behind})
 		a := e.request(owner, "PUT", "/photos/k", []byte("x"), with(append(key[:6:6], "X-Forwarded-Proto", c.proto))...)
 		if a.StatusCode != c.status || c.status == 400 && !strings.Contains(a.body, "must be made over a secure connection") {
-			t.Errorf("%+v: %d %s", c, a.StatusCode, a.body)
+			t.Errorf("got %d %s, want %+v", a.StatusCode, a.body, c)
 		}
 		e.stop()
 	}
@@ -149,11 +149,11 @@ func TestObjectsWithClientKeys(t *testing.T) {
 	told("put", e.request(owner, "PUT", "/photos/k", []byte("0123456789"), key...), true)
 	a := e.request(owner, "GET", "/photos/k", nil, append(key[:6:6], "Range", "bytes=2-4", "x-amz-checksum-mode", "ENABLED")...)
 	if told("get", a, true); a.body != "234" || a.Header.Get("Content-Range") != "bytes 2-4/10" {
-		t.Errorf("%v %s", a.Header, a.body)
+		t.Errorf("got %v %s; want bytes 2-4/10", a.Header, a.body)
 	}
 	a = e.request(owner, "HEAD", "/photos/k", nil, append(key[:6:6], "x-amz-checksum-mode", "ENABLED")...)
 	if told("head", a, true); a.Header.Get("x-amz-checksum-crc64nvme") == "" || a.Header.Get("Content-Length") != "10" {
-		t.Errorf("%v", a.Header)
+		t.Errorf("got %v, want a CRC64NVME checksum and length 10", a.Header)
 	}
 	from := []string{"x-amz-copy-source", "/photos/k"}
 	told("copy to another key", e.request(owner, "PUT", "/photos/other", nil, append(append(clientKey(ofSource, 'k'), from...), other...)...), true)
@@ -161,7 +161,7 @@ func TestObjectsWithClientKeys(t *testing.T) {
 	e.request(owner, "PUT", "/photos/refused", nil, append(from[:2:2], key...)...).want(t, "copy without the source's key", 400, "InvalidRequest")
 	told("the copy", e.request(owner, "GET", "/photos/other", nil, other...), true)
 	if a = e.request(owner, "GET", "/photos/plain", nil); a.body != "0123456789" {
-		t.Errorf("%d %s", a.StatusCode, a.body)
+		t.Errorf("got %d %s; want 0123456789", a.StatusCode, a.body)
 	}
 	told("encrypting in place", e.request(owner, "PUT", "/photos/plain", nil, append(key[:6:6], "x-amz-copy-source", "photos/plain")...), true)
 
@@ -193,14 +193,14 @@ func TestUploadWithClientKey(t *testing.T) {
 	done, err := c.CompleteMultipartUpload(t.Context(), &sdk.CompleteMultipartUploadInput{Bucket: aws.String("photos"), Key: at, UploadId: up.UploadId,
 		MultipartUpload: parts, SSECustomerAlgorithm: algorithm, SSECustomerKey: key, SSECustomerKeyMD5: sum})
 	if err != nil || done.ChecksumSHA256 == nil || done.ServerSideEncryption != "" {
-		t.Fatalf("%+v, %v", done, err)
+		t.Fatalf("got %+v, %v; want a SHA-256 checksum and no server-side encryption", done, err)
 	}
 	got, err := c.GetObject(t.Context(), &sdk.GetObjectInput{Bucket: aws.String("photos"), Key: at, SSECustomerAlgorithm: algorithm, SSECustomerKey: key, SSECustomerKeyMD5: sum})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if b, err := io.ReadAll(got.Body); string(b) != "content" || err != nil {
-		t.Errorf("%s, %v", b, err)
+		t.Errorf("got %s, %v; want the uploaded content", b, err)
 	}
 	a := e.request(owner, http.MethodGet, "/photos/k?attributes", nil, append(h[:6:6], "x-amz-object-attributes", "ObjectParts,Checksum")...)
 	if !strings.Contains(a.body, *part.ChecksumSHA256) {
@@ -218,10 +218,10 @@ func TestFormWithClientKey(t *testing.T) {
 	}
 	form := append(append(fields{"key", "form"}, key...), signPolicy(owner, time.Now().Add(time.Minute), conditions...)...)
 	if a := e.post("photos", form, "f", "content"); a.StatusCode != http.StatusNoContent || a.Header.Get(ofObject+"algorithm") != "AES256" {
-		t.Fatalf("%d %v %s", a.StatusCode, a.Header, a.body)
+		t.Fatalf("got %d %v %s; want status 204 with AES256", a.StatusCode, a.Header, a.body)
 	}
 	e.request(owner, "GET", "/photos/form", nil).want(t, "without the key", 400, "InvalidRequest")
 	if a := e.request(owner, "GET", "/photos/form", nil, key...); a.body != "content" {
-		t.Errorf("%d %s", a.StatusCode, a.body)
+		t.Errorf("got %d %s; want the uploaded content", a.StatusCode, a.body)
 	}
 }

@@ -30,7 +30,7 @@ func TestServerSideEncryption(t *testing.T) {
 		t.Errorf("stored as it is: %d %v", a.StatusCode, a.Header)
 	}
 	if a := e.request(owner, "PUT", "/photos/k", nil, name, "AES256"); a.StatusCode != http.StatusNotImplemented || !strings.Contains(a.body, "too old") {
-		t.Errorf("%d %s", a.StatusCode, a.body)
+		t.Errorf("got %d %s; want status 501 about an old process", a.StatusCode, a.body)
 	}
 	e.request(owner, "GET", "/photos?encryption", nil).want(t, "no default yet", 404, "ServerSideEncryptionConfigurationNotFoundError")
 	late = nil

@@ -14,7 +14,7 @@ func TestExpirationHeaders(t *testing.T) {
 	const rules = `<LifecycleConfiguration><Rule><ID>old logs</ID><Filter><Prefix>logs/</Prefix></Filter><Status>Enabled</Status><Expiration><Days>3</Days></Expiration>` +
 		`<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>`
 	if a := e.request(owner, "PUT", "/photos?lifecycle", []byte(rules)); a.StatusCode != http.StatusOK {
-		t.Fatalf("%d %s", a.StatusCode, a.body)
+		t.Fatalf("got %d %s; want status 200", a.StatusCode, a.body)
 	}
 	midnight := func(days int) string {
 		return time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, days+1).Format(http.TimeFormat)

@@ -156,7 +156,7 @@ func TestFormFieldsActAsPutHeaders(t *testing.T) {
 		conditions = append(conditions, fmt.Sprintf(`["starts-with", "$%s", ""]`, pair[0]))
 	}
 	if a := e.post("photos", append(f, signPolicy2(owner, soon, append(conditions, inPhotos)...)...), "png", "content", "x-amz-meta-b", "unsigned"); a.StatusCode != http.StatusNoContent {
-		t.Fatalf("%d %s", a.StatusCode, a.body)
+		t.Fatalf("got %d %s; want status 204", a.StatusCode, a.body)
 	}
 	got, out := content(t, e.client(owner), &sdk.GetObjectInput{Key: aws.String("k"), ChecksumMode: "ENABLED"})
 	if got != "content" || *out.ContentType != "image/png" || *out.CacheControl != "no-cache" || *out.ContentDisposition != `inline; filename="ä"` || *out.ContentEncoding != "br" ||
@@ -285,7 +285,7 @@ func TestFormsUnderConditions(t *testing.T) {
 	e := start(t, setup{})
 	f := append(fields{"key", "k", "If-None-Match", "*"}, signPolicy(owner, soon, inPhotos, `{"key": "k"}`, `{"if-none-match": "*"}`)...)
 	if a := e.post("photos", f, "x", "first"); a.StatusCode != http.StatusNoContent {
-		t.Fatalf("%d %s", a.StatusCode, a.body)
+		t.Fatalf("got %d %s; want status 204", a.StatusCode, a.body)
 	}
 	e.post("photos", f, "x", "second").want(t, "again", 412, "PreconditionFailed")
 	if got, _ := content(t, e.client(owner), &sdk.GetObjectInput{Key: aws.String("k")}); got != "first" {
@@ -312,7 +312,7 @@ func TestLargeForms(t *testing.T) {
 	}
 	e.wantAbsent("k")
 	if a := e.post("photos", f, "x", large); a.StatusCode != http.StatusNoContent {
-		t.Fatalf("%d %s", a.StatusCode, a.body)
+		t.Fatalf("got %d %s; want status 204", a.StatusCode, a.body)
 	}
 	if got, _ := content(t, e.client(owner), &sdk.GetObjectInput{Key: aws.String("k")}); got != large {
 		t.Errorf("got %d bytes that differ", len(got))
@@ -325,7 +325,7 @@ func TestPostUploadResponsesHaveCORSHeaders(t *testing.T) {
 	good := append(fields{"key", "k"}, signPolicy(owner, soon, inPhotos, `{"key": "k"}`)...)
 	for _, f := range []fields{good, good.without("policy"), good.without("key")} {
 		if a := e.post("photos", f, "x", "content", "Origin", page); a.Header.Get("Access-Control-Allow-Origin") != page || a.Header.Get("Access-Control-Expose-Headers") != "ETag" {
-			t.Errorf("%d %v", a.StatusCode, a.Header)
+			t.Errorf("got %d %v; want the origin allowed and ETag exposed", a.StatusCode, a.Header)
 		}
 	}
 }
@@ -340,6 +340,6 @@ func TestFormsWithinAQuota(t *testing.T) {
 	e.post("photos", f, "x", strings.Repeat("x", 4<<20)).want(t, "too much", 403, "QuotaExceeded")
 	e.wantAbsent("k")
 	if a := e.post("photos", f, "x", strings.Repeat("x", 2<<20)); a.StatusCode != http.StatusNoContent {
-		t.Errorf("%d %s", a.StatusCode, a.body)
+		t.Errorf("got %d %s; want status 204", a.StatusCode, a.body)
 	}
 }

@@ -23,7 +23,7 @@ func TestDefaultCORSOrigins(t *testing.T) {
 	a := e.preflight("", "/photos/k", ask...)
 	e.wants("a bucket without rules", a, http.StatusOK)
 	if a.Header.Get("Access-Control-Allow-Origin") != "*" || a.Header.Get("Access-Control-Allow-Headers") != "authorization, x-amz-date" {
-		t.Errorf("%v", a.Header)
+		t.Errorf("got %v, want any origin and the requested headers allowed", a.Header)
 	}
 	if a := e.request(owner, "GET", "/photos/none", nil, "Origin", "https://a.test"); a.Header.Get("Access-Control-Allow-Origin") != "*" {
 		t.Errorf("an error that the page cannot read: %v", a.Header)

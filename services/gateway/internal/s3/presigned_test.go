@@ -38,7 +38,7 @@ func TestPresignedURLsWithHeadersInTheQuery(t *testing.T) {
 	}
 	a := e.request(owner, "GET", "/photos/k", nil)
 	if h := a.Header; a.body != "body" || h.Get("Content-Type") != "text/x" || h.Get("Cache-Control") != "" || h.Get("X-Amz-Meta-A") != "b" {
-		t.Errorf("%v %s", h, a.body)
+		t.Errorf("got %v %s; want the body, content type and user metadata, without Cache-Control", h, a.body)
 	}
 	e.link("PUT", "k", url.Values{"x-amz-meta-a": {"b"}}, "body", "X-Amz-Meta-A", "c").want(t, "metadata changed", 403, "AccessDenied")
 
@@ -75,7 +75,7 @@ func TestPresignedCopy(t *testing.T) {
 	e := start(t, setup{})
 	put(t, e.client(owner), "from", "content")
 	if a := e.link("PUT", "to", url.Values{"X-Amz-Copy-Source": {"photos/from"}}, ""); !strings.Contains(a.body, "CopyObjectResult") {
-		t.Errorf("%d %s", a.StatusCode, a.body)
+		t.Errorf("got %d %s; want a CopyObjectResult", a.StatusCode, a.body)
 	}
 	if a := e.request(owner, "GET", "/photos/to", nil); a.body != "content" {
 		t.Error(a.body)
@@ -104,7 +104,7 @@ func TestExpectedOwners(t *testing.T) {
 		}
 		a := e.request(owner, method, path, nil, header...)
 		if a.StatusCode != c.status || !strings.Contains(a.body, c.code) {
-			t.Errorf("%+v: %d %s", c, a.StatusCode, a.body)
+			t.Errorf("got %d %s, want %+v", a.StatusCode, a.body, c)
 		}
 	}
 	e.link("GET", "k", url.Values{expected: {"123456789012"}}, "").want(t, "in a link", 403, "AccessDenied")
@@ -181,7 +181,7 @@ func TestEncryptedDisks(t *testing.T) {
 	c := e.client(owner)
 	conf := require.Value(c.GetBucketEncryption(ctx, &sdk.GetBucketEncryptionInput{Bucket: aws.String(bucket)}))(t)
 	if rules := conf.ServerSideEncryptionConfiguration.Rules; len(rules) != 1 || rules[0].ApplyServerSideEncryptionByDefault.SSEAlgorithm != "AES256" {
-		t.Errorf("%+v", rules)
+		t.Errorf("got %+v, want one rule with AES256", rules)
 	}
 	require.Value(c.PutBucketEncryption(ctx, &sdk.PutBucketEncryptionInput{Bucket: aws.String(bucket), ServerSideEncryptionConfiguration: conf.ServerSideEncryptionConfiguration}))(t)
 	conf.ServerSideEncryptionConfiguration.Rules[0].ApplyServerSideEncryptionByDefault.SSEAlgorithm = types.ServerSideEncryptionAwsKms

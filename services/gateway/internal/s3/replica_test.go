@@ -131,7 +131,7 @@ func TestReplicaSentConcurrentlyIsStoredOnce(t *testing.T) {
 	for range 8 {
 		senders.Go(func() {
 			if a := e.request(owner, "PUT", "/photos/k?versionId="+uuidA, body, replicaOf(1)...); a.StatusCode != http.StatusOK {
-				t.Errorf("%d %s", a.StatusCode, a.body)
+				t.Errorf("got %d %s; want status 200", a.StatusCode, a.body)
 			}
 		})
 	}

@@ -75,7 +75,7 @@ func TestStaleReads(t *testing.T) {
 	e := start(t, setup{store: objects.New(rows, blocktest.NewStore(), slog.New(slog.DiscardHandler), objects.Config{})})
 	const object = "/photos/cat"
 	if a := e.request(owner, http.MethodPut, object, []byte("meow"), "Cache-Control", "max-age=31536000"); a.StatusCode != http.StatusOK {
-		t.Fatalf("%+v", a)
+		t.Fatalf("got %+v, want status 200", a)
 	}
 	allow := func(on bool) {
 		t.Helper()
@@ -105,7 +105,7 @@ func TestStaleReads(t *testing.T) {
 		{http.MethodPost, object + "?uploads", nil},
 	} {
 		if a := e.request(owner, r.method, r.target, nil, r.header...); a.StatusCode != http.StatusServiceUnavailable {
-			t.Errorf("%s %s %v: %d %s", r.method, r.target, r.header, a.StatusCode, a.body)
+			t.Errorf("%s %s %v: %d %s; want status 503", r.method, r.target, r.header, a.StatusCode, a.body)
 		}
 	}
 	allow(false)

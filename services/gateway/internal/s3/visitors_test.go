@@ -69,7 +69,7 @@ func TestVirtualHostOutsideTheRootDomain(t *testing.T) {
 		a := e.send(r)
 		_, rest, _ := strings.Cut(a.body, "HANGAR_S3_ROOT_DOMAIN=")
 		if suggested, _, _ := strings.Cut(rest, " "); a.StatusCode != c.status || suggested != c.domain {
-			t.Errorf("%+v: %s %s", c, a.Status, a.body)
+			t.Errorf("got %s %s, want %+v", a.Status, a.body, c)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func TestSignedHeadersThatProxiesChange(t *testing.T) {
 		Signer{"key", "secret", "region", "s3"}.Sign(r, UnsignedPayload, time.Now())
 		r.Headers = append(r.Headers[len(c.signed):], c.arrived...)
 		if _, err := v.Verify(r); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
-			t.Errorf("%+v: %v", c, err)
+			t.Errorf("%+v: got %v, want the refusal %q", c, err, c.refusal)
 		}
 	}
 }

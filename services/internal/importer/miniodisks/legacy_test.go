@@ -41,7 +41,7 @@ func TestSwappedShards(t *testing.T) {
 	put(t, drives, all4, "b/k", written{id: 2, at: 2, content: "abcdefgh"})
 	d := open(all4...)
 	if etag, err := d.Digest(&d.Object("b", "k")[0]); err != nil || etag != "e8dc4081b13434b45189a720b77b6818" {
-		t.Errorf("%s, %v", etag, err)
+		t.Errorf("got %s, %v; want the MD5 of the content", etag, err)
 	}
 	part := "b/k/" + uuid([16]byte{15: 2}) + "/part.1"
 	drives[2][part], drives[3][part] = drives[3][part], drives[2][part]
@@ -68,7 +68,7 @@ func TestShardsWithoutMetadataBelongToTheirObject(t *testing.T) {
 		return nil
 	})
 	if err != nil || !slices.Equal(unknown, want) {
-		t.Errorf("%q, %v", unknown, err)
+		t.Errorf("got %q, %v; want %v", unknown, err, want)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestPlainFormat(t *testing.T) {
 	}
 	expect(t, d, "a.png dropped\na/parts onetwo!\ncorrupt lost\nempty \nfolder/ \n")
 	if v := d.Object("b", "a/parts")[0]; v.ETag != "abc-2" || v.Meta["x-amz-meta-a"] != "b" || !slices.Equal(v.Parts, []int64{3, 4}) {
-		t.Errorf("%+v", v)
+		t.Errorf("got %+v, want ETag abc-2, user metadata, and parts of 3 and 4 bytes", v)
 	}
 	if buckets, err := d.Buckets(); err != nil || !slices.Equal(buckets, []string{"b"}) {
 		t.Errorf("buckets %q, %v", buckets, err)

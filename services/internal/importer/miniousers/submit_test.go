@@ -24,6 +24,6 @@ func TestBatchesIncludeTheirDependencies(t *testing.T) {
 		return adminv2.UsersImported{Created: len(b.ServiceAccounts)}, nil
 	})
 	if err != nil || sum.Created != users || sum.Existing != users+2 {
-		t.Errorf("%+v, %v", sum, err)
+		t.Errorf("got %+v, %v; want every user created once, and the other records existing", sum, err)
 	}
 }

@@ -25,17 +25,17 @@ func TestWireRoundTrips(t *testing.T) {
 	}
 	epoch, gotOwner, gotBlock, _, err := putFromWire(m)
 	if err != nil || epoch != 7 || gotOwner != o || gotBlock.Hash != b.Hash || gotBlock.Encoding != b.Encoding || gotBlock.PlainBytes != b.PlainBytes {
-		t.Fatalf("%+v %+v %v", gotOwner, gotBlock, err)
+		t.Fatalf("got %+v %+v %v; want the encoded epoch, owner and block", gotOwner, gotBlock, err)
 	}
 	for _, manifest := range []object.ManifestID{{}, o.Manifest} {
 		want := blockapi.Released{Bucket: o.Bucket, Key: o.Key, Version: o.Version, Manifest: manifest, Settled: !manifest.IsZero()}
 		if got, err := releaseFromWire(releaseToWire(want)); err != nil || got != want {
-			t.Fatalf("%+v %v", got, err)
+			t.Fatalf("got %+v %v; want %v", got, err, want)
 		}
 	}
 	read := []object.VersionID{o.Version, object.NewVersionID()}
 	if got, err := readingFromWire(readingToWire(read)); err != nil || !slices.Equal(got, read) {
-		t.Fatalf("%+v %v", got, err)
+		t.Fatalf("got %+v %v; want %v", got, err, read)
 	}
 }
 
@@ -48,7 +48,7 @@ func TestMissedToAnOldNode(t *testing.T) {
 	}
 	var w blockpb.ReferenceRequest
 	if err := unmarshal(head, &w); err != nil || !w.GetMissed() || w.GetEpoch() != 7 || len(w.GetHashes()) > 0 {
-		t.Errorf("%v, %v", &w, err)
+		t.Errorf("got %v, %v; want a notice of missed writes in epoch 7, without hashes", &w, err)
 	}
 	if _, err := ownerFromWire(w.GetOwner()); err != nil {
 		t.Errorf("an old node refuses it: %v", err)

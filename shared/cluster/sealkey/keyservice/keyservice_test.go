@@ -71,7 +71,7 @@ func TestWrappedKeyRoundTrip(t *testing.T) {
 		c.Keys = "# a comment\n" + wrapped.Text() + "\n"
 		lines, err := c.Lines()
 		if err != nil || len(lines) != 1 || lines[0].Key != nil {
-			t.Fatalf("%v, %v", lines, err)
+			t.Fatalf("got %v, %v; want one line without a key", lines, err)
 		}
 		if back, err := c.Unwrap(t.Context(), lines[0]); err != nil || back != k {
 			t.Errorf("%s: %v", service, err)

@@ -175,7 +175,7 @@ func TestWaitsForNodes(t *testing.T) {
 		}
 		row, err := c.client.Get(context.Background(), key("k"))
 		if err != nil || string(row.Value.Head) != "x" {
-			t.Fatalf("%+v, %v", row, err)
+			t.Fatalf("got %+v, %v; want the head x", row, err)
 		}
 	})
 }
@@ -201,14 +201,14 @@ func TestWaitsForTheLayout(t *testing.T) {
 		time.AfterFunc(10*time.Millisecond, func() { c.rings.Set(&newer) })
 		row, err := c.client.Get(context.Background(), key("k"))
 		if err != nil || string(row.Value.Head) != "one" {
-			t.Fatalf("%+v, %v", row, err)
+			t.Fatalf("got %+v, %v; want the head one", row, err)
 		}
 		c.rings.Set(ring)
 		c.client = c.newClient()
 		time.AfterFunc(10*time.Millisecond, func() { c.rings.Set(&newer) })
 		page, err := c.client.Scan(context.Background(), metaapi.Range{Table: metaapi.Objects, Bucket: bucket, Limit: 1})
 		if err != nil || len(page.Entries) != 1 {
-			t.Fatalf("%+v, %v", page, err)
+			t.Fatalf("got %+v, %v; want one entry", page, err)
 		}
 	})
 }
@@ -365,7 +365,7 @@ func TestIncrementsUnderFaults(t *testing.T) {
 		}
 		row, err := c.client.Get(context.Background(), key("n"))
 		if err != nil || row.Value == nil {
-			t.Fatalf("%+v, %v", row, err)
+			t.Fatalf("got %+v, %v; want a value", row, err)
 		}
 		if got := int(row.Value.Bytes); got < sure || got > sure+maybe {
 			t.Fatalf("counted %d, want %d to %d", got, sure, sure+maybe)

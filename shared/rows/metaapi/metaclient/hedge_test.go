@@ -40,7 +40,7 @@ func TestSlowNodeDoesNotDelayRequests(t *testing.T) {
 					for i, limit := range []time.Duration{50 * time.Millisecond, 0, 0} {
 						began := time.Now()
 						if n, err := ask(t.Context(), c.client, c.client); err != nil || n != 1 {
-							t.Fatalf("%d: %v", n, err)
+							t.Fatalf("got %d: %v; want 1", n, err)
 						}
 						if took := time.Since(began); took > limit {
 							t.Errorf("question %d took %v without node %d", i+1, took, slow)

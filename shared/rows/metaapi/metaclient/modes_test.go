@@ -72,7 +72,7 @@ func TestConsistencyModes(t *testing.T) {
 			for name, do := range operations {
 				err := do()
 				if works[name] && err != nil || !works[name] && !fault.Is(err, fault.Unavailable) && !fault.Is(err, fault.Indeterminate) {
-					t.Errorf("%s, %s: %v", mode.name, name, err)
+					t.Errorf("%s, %s: got %v, want success = %t", mode.name, name, err, works[name])
 				}
 			}
 		}

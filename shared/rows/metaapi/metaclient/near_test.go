@@ -54,7 +54,7 @@ func TestTheFasterIsAsked(t *testing.T) {
 		asked := func() object.NodeID {
 			nodes, err := c.covering(p, p.all(), nil, false)
 			if err != nil || len(nodes) != 2 || nodes[0] != near {
-				t.Fatalf("%v, %v", nodes, err)
+				t.Fatalf("got %v, %v; want 2 nodes, the nearest first", nodes, err)
 			}
 			return nodes[1]
 		}

@@ -126,7 +126,7 @@ func TestNodeThatRestarts(t *testing.T) {
 	key := metaapi.RowKey{Table: metaapi.Objects, Key: "k"}
 	for begun := time.Now(); len(caller.Ways()) == 0 || caller.Ways()[0].Why != ""; {
 		if _, err := rows.Get(t.Context(), key); err != nil || time.Since(begun) > 30*time.Second {
-			t.Fatalf("%v, %v", err, caller.Ways())
+			t.Fatalf("got %v, %v; want a successful read within 30 s", err, caller.Ways())
 		}
 	}
 	_, err := rows.Update(t.Context(), key, func(r metaapi.Row) (*metaapi.Value, error) {

@@ -269,7 +269,7 @@ func TestStaleReadsDoNotNeedNATS(t *testing.T) {
 		row, err := client.Get(ctx, key("k"))
 		for _, got := range []metaapi.Got{{Row: row, Err: err}, client.GetMany(ctx, []metaapi.RowKey{key("k"), key("l")})[0]} {
 			if got.Err != nil || string(got.Value.Head) != "stored" {
-				t.Errorf("%+v", got)
+				t.Errorf("got %+v, want the stored value", got)
 			}
 		}
 	})

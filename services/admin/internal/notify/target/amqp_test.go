@@ -68,7 +68,7 @@ default_pass = s3cr3t
 	c = channel() // confirmed messages have survived the kill
 	for range 3 {
 		if m, ok, err := c.Get("events", true); err != nil || !ok || string(m.Body) != `"hello"` {
-			t.Errorf("%q, %v, %v", m.Body, ok, err)
+			t.Errorf("got %q, %v, %v; want the message hello", m.Body, ok, err)
 		}
 	}
 }

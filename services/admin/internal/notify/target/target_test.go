@@ -28,7 +28,7 @@ func TestParse(t *testing.T) {
 		t.Errorf("targets %v, want %v", names, want)
 	}
 	if b := all[setting.Target{Kind: setting.NATSTarget, Name: "bus"}].(*natsTarget); b.server != "nats://u:p@example.org:4222" || b.subject != "photos.changed" || !b.requireAck {
-		t.Errorf("%+v", b)
+		t.Errorf("got %+v, want the configured server and subject, with acknowledgements", b)
 	}
 	for _, wrong := range []string{
 		"https://example.org/secret", "a", "a=", "a=example.org/secret", "a=ftp://example.org/secret", "a=nats://example.org", "a b=http://secret",
@@ -101,11 +101,11 @@ func TestSignedWebhooks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := <-got; r.RequestURI != "/hook?a=b" || r.Header.Get("Authorization") != "Bearer token" || r.Header.Get("Webhook-Signature") == "" || Batch(w) != 7 {
-		t.Errorf("%s %v", r.RequestURI, r.Header)
+		t.Errorf("got %s %v; want a signed request to /hook?a=b with the token, and batches of 7", r.RequestURI, r.Header)
 	}
 	h := http.Header{}
 	w.sign(h, []byte("{}"), time.Unix(1700000000, 0))
 	if h.Get("Webhook-Id") != "msg_44136fa355b3678a1146ad16f7e8649e" || h.Get("Webhook-Signature") != "v1,hGHxQpG/wz2MtKESHrcxm3xAJJpBld9hMOVwgVwAi7U=" {
-		t.Errorf("%v", h)
+		t.Errorf("got %v, want the known Webhook-Id and Webhook-Signature", h)
 	}
 }

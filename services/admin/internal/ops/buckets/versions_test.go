@@ -47,7 +47,7 @@ func TestRestoreObjects(t *testing.T) {
 	objects := &inspect.Objects{Cluster: b.Cluster, Rows: b.Rows}
 	found, next, err := objects.ListDeleted(t.Context(), bucket.ID, "", "")
 	if err != nil || next != "" || len(found) != 1 || found[0].Key != "gone" || found[0].Versions != 2 {
-		t.Errorf("%+v, %q, %v", found, next, err)
+		t.Errorf("got %+v, %q, %v; want only the key gone, with 2 versions", found, next, err)
 	}
 	restored, err := objects.Undelete(t.Context(), bucket.ID, []string{"there", "gone", "never", "other"})
 	if err != nil || len(restored) != 1 || restored[0] != "gone" {
@@ -55,7 +55,7 @@ func TestRestoreObjects(t *testing.T) {
 	}
 	all, more, err := objects.ListVersions(t.Context(), bucket.ID, "gone", "")
 	if err != nil || more || len(all) != 1 || all[0].Marker {
-		t.Errorf("%+v, %v, %v", all, more, err)
+		t.Errorf("got %+v, %v, %v; want one version that is no delete marker", all, more, err)
 	}
 }
 

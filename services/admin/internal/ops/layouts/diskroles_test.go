@@ -40,7 +40,7 @@ func TestReplicasAndWitnessesFollowTheNumberOfDisks(t *testing.T) {
 	} {
 		p, err := o.Place(l, &catalog.StagedLayout{Changes: diskRoles(l, step.disks), Copies: step.staged})
 		if err != nil {
-			t.Fatalf("%+v: %v", step, err)
+			t.Fatalf("%+v: %v; want no error", step, err)
 		}
 		l = p.Layout.Settled()
 		l.Change = nil

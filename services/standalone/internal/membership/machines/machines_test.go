@@ -21,7 +21,7 @@ func TestInvitationRoundTrip(t *testing.T) {
 	l := Line{By: ID{1, 2, 3}, Addrs: []string{"home.example.org:3901", "[2001:db8::1]:3901"}, Secret: secret}
 	got, err := ParseLine(" " + l.String() + "\n")
 	if err != nil || got.By != l.By || strings.Join(got.Addrs, " ") != strings.Join(l.Addrs, " ") || string(got.Secret) != string(secret) {
-		t.Fatalf("%+v, %v", got, err)
+		t.Fatalf("got %+v, %v; want the encoded invitation", got, err)
 	}
 	s := l.String()
 	for i := range s {
@@ -213,7 +213,7 @@ func TestMachinesFindEachOther(t *testing.T) {
 		t.Errorf("%d machines", got)
 	}
 	if h, joined := b.Cluster(); !joined || h.HostedHere || !h.Control.Has(a.Self()) || h.Zone != "b" {
-		t.Errorf("%+v", h)
+		t.Errorf("got %+v, want a member in zone b, with the control state on a", h)
 	}
 }
 
