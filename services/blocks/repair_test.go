@@ -95,12 +95,11 @@ func newCluster(t *testing.T, size, members int) *cluster {
 	return c
 }
 
-// connect gives the cluster a client of its own.
+// connect gives the cluster a new client. It has the timeouts of a gateway, because the nodes sync to
+// a real disk, and no test here is about a timeout.
 func (c *cluster) connect() {
 	c.t.Helper()
-	client, err := blockrpc.NewClient(rpctest.Connect(c.t, c.nats, rpc.Options{}), c.ctl.ring, blockrpc.Options{
-		Buffers: &c.ctl.buffers, WriteTimeout: 5 * time.Second, AttemptTimeout: time.Second,
-	})
+	client, err := blockrpc.NewClient(rpctest.Connect(c.t, c.nats, rpc.Options{}), c.ctl.ring, blockrpc.Options{Buffers: &c.ctl.buffers})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -194,7 +193,7 @@ func (c *cluster) count(id object.NodeID, name string) float64 {
 // until waits for something that nothing tells of.
 func (c *cluster) until(what string, is func() bool) {
 	c.t.Helper()
-	err := require.Poll(c.t.Context(), func() error { return require.That(is(), "see the workers above") }, require.Within(time.Minute))
+	err := require.Poll(c.t.Context(), func() error { return require.That(is(), "the digests of the nodes are logged above") }, require.Within(time.Minute))
 	if err != nil {
 		for _, id := range c.ids {
 			c.t.Logf("node %s: %+v", id, c.all(id))
@@ -232,6 +231,7 @@ func TestANodeThatWasDownCatchesUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 3)
 	old := c.put(blocktest.Owner(), blocktest.Random(1000))
+	c.alike(1, c.ids...) // Put awaits any two replicas, but Reference needs the two that stay
 	away := c.ids[2]
 	c.stop(away)
 	copier, doomed := blocktest.Owner(), blocktest.Owner()
