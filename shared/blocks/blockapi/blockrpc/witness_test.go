@@ -9,6 +9,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 // TestAFullWitnessRefusesAtOnce checks that a write fails before its timeout if the witness node's
@@ -54,28 +55,29 @@ func TestReferenceToALostBlockIsNotFoundWithAWitness(t *testing.T) {
 
 // A node with a hung disk may go on answering reads from the page cache.
 func TestWitnessSubstitutesForAReplicaThatCannotWrite(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 20 * time.Second, AttemptTimeout: time.Minute})
-	ring := ringOf(c.ids, 3)
-	ring.Witness = c.ids[2]
-	c.ring.Store(ring)
-	c.nodes[c.ids[0]].Before(func(_ context.Context, op string) error {
-		if op != "get" {
-			<-t.Context().Done()
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{WriteTimeout: 20 * time.Second, AttemptTimeout: time.Minute})
+		ring := ringOf(c.ids, 3)
+		ring.Witness = c.ids[2]
+		c.ring.Store(ring)
+		c.nodes[c.ids[0]].Before(func(_ context.Context, op string) error {
+			if op != "get" {
+				<-t.Context().Done()
+			}
+			return nil
+		})
+		written := make(chan error, 1)
+		go func() {
+			_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
+			written <- err
+		}()
+		for reads := time.Tick(20 * time.Millisecond); len(written) == 0; <-reads {
+			if _, err := c.Fetch(t.Context(), ring.Epoch, c.ids[:1], object.Hash{1}); !fault.Is(err, fault.NotFound) {
+				t.Fatal(err)
+			}
 		}
-		return nil
-	})
-	written := make(chan error, 1)
-	go func() {
-		_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
-		written <- err
-	}()
-	for reads := time.Tick(20 * time.Millisecond); len(written) == 0; <-reads {
-		if _, err := c.Fetch(t.Context(), ring.Epoch, c.ids[:1], object.Hash{1}); !fault.Is(err, fault.NotFound) {
+		if err := <-written; err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := <-written; err != nil {
-		t.Fatal(err)
-	}
+	})
 }

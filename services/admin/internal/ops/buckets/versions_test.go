@@ -16,6 +16,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi/metatest"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 // TestRestoreObjects checks that exactly the deleted objects with older versions are listed and
@@ -109,33 +110,35 @@ func TestVersioningWaitsForConditionalWrites(t *testing.T) {
 // TestSettingsOverS3TakeEffect checks that a change of a bucket setting over S3 succeeds only after
 // all processes have applied the change.
 func TestSettingsOverS3TakeEffect(t *testing.T) {
-	b := newBench(t)
-	if _, rev, err := b.Store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
-		t.Fatal(err)
-	} else if err := b.Mirror.WaitRevision(t.Context(), rev); err != nil {
-		t.Fatal(err)
-	}
-	owner, _, err := b.Store.CreateKey(t.Context(), catalog.Key{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	bucket, _, err := b.Store.CreateBucket(t.Context(), control.NewBucket{Name: "photos", Keys: map[string]catalog.Permission{owner.ID: catalog.AllPermissions}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	change, err := setting.Of("cors", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	short, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	all := b.Fleet
-	b.Fleet = unconfirmingFleet{all}
-	if err := (S3Buckets{b.Ops}).Set(short, owner.ID, bucket.ID, change); !fault.Is(err, fault.Indeterminate) {
-		t.Errorf("with a process that does not confirm it: %v", err)
-	}
-	b.Fleet = all
-	if err := (S3Buckets{b.Ops}).Set(t.Context(), owner.ID, bucket.ID, change); err != nil {
-		t.Error(err)
-	}
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		b := newBench(t)
+		if _, rev, err := b.Store.CreateCluster(t.Context(), catalog.Cluster{ID: "test", Region: "test", ReplicationFactor: 1, PartitionBits: 8}); err != nil {
+			t.Fatal(err)
+		} else if err := b.Mirror.WaitRevision(t.Context(), rev); err != nil {
+			t.Fatal(err)
+		}
+		owner, _, err := b.Store.CreateKey(t.Context(), catalog.Key{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		bucket, _, err := b.Store.CreateBucket(t.Context(), control.NewBucket{Name: "photos", Keys: map[string]catalog.Permission{owner.ID: catalog.AllPermissions}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		change, err := setting.Of("cors", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		short, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		all := b.Fleet
+		b.Fleet = unconfirmingFleet{all}
+		if err := (S3Buckets{b.Ops}).Set(short, owner.ID, bucket.ID, change); !fault.Is(err, fault.Indeterminate) {
+			t.Errorf("with a process that does not confirm it: %v", err)
+		}
+		b.Fleet = all
+		if err := (S3Buckets{b.Ops}).Set(t.Context(), owner.ID, bucket.ID, change); err != nil {
+			t.Error(err)
+		}
+	})
 }
