@@ -63,30 +63,15 @@ func (b box) endpoint() string {
 	return "http://" + strings.TrimSpace(address) + ":3900"
 }
 
-// eventually retries a step until it succeeds, because containers notice each other's starts and
-// failures with a delay.
-func eventually(t *testing.T, what string, step func() error) {
-	t.Helper()
-	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		err := step()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-}
-
 // says waits until a command's output contains the given text exactly the given number of times.
 func (d *deployment) says(text string, times int, name string, args ...string) {
 	d.t.Helper()
-	eventually(d.t, fmt.Sprintf("%v says %q %d times", args, text, times), func() error {
+	require.Eventually(d.t, fmt.Sprintf("%v says %q %d times", args, text, times), func() error {
 		if out, _ := d.command(name, args...); strings.Count(out, text) != times {
 			return errors.New(out)
 		}
 		return nil
-	})
+	}, require.Within(2*time.Minute))
 }
 
 // photo is a test object of several blocks.
@@ -99,19 +84,19 @@ func storePhoto(t *testing.T, c *s3.Client, key string) photo {
 	t.Helper()
 	p := photo{key, make([]byte, 3<<20)}
 	_, _ = rand.Read(p.content) // never fails
-	eventually(t, key+" is written", func() error {
+	require.Eventually(t, key+" is written", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		_, err := c.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(harness.Bucket), Key: &p.key, Body: bytes.NewReader(p.content)})
 		return err
-	})
+	}, require.Within(2*time.Minute))
 	return p
 }
 
 func (p photo) check(t *testing.T, c *s3.Client) {
 	t.Helper()
 	var got []byte
-	eventually(t, p.key+" is read", func() error {
+	require.Eventually(t, p.key+" is read", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		out, err := c.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(harness.Bucket), Key: &p.key})
@@ -121,7 +106,7 @@ func (p photo) check(t *testing.T, c *s3.Client) {
 		defer out.Body.Close()
 		got, err = io.ReadAll(out.Body)
 		return err
-	})
+	}, require.Within(2*time.Minute))
 	if !bytes.Equal(got, p.content) {
 		t.Fatalf("%s came back different", p.key)
 	}
@@ -145,10 +130,10 @@ func TestJoinContainers(t *testing.T) {
 	}
 	attic, office := join("attic"), join("office")
 	d.says("buckets, keys and layout", 3, "docker", attic.hangar("machine", "list")...)
-	eventually(t, "three copies are staged", func() error { // the control state has just moved
+	require.Eventually(t, "three copies are staged", func() error { // the control state has just moved
 		_, err := d.command("docker", attic.hangar("layout", "config", "--copies", "3")...)
 		return err
-	})
+	}, require.Within(2*time.Minute))
 	d.run("docker", attic.hangar("layout", "apply", "--yes", "--wait")...)
 
 	cellar.destroy()
@@ -172,13 +157,13 @@ func TestJoinTheDeployment(t *testing.T) {
 	before := storePhoto(t, d.sdk, "before")
 
 	line := strings.Fields(d.run(program, hangar("invite", "--address", "balancer:3901")...))[1:]
-	eventually(t, "the published port leads to a NATS server", func() error {
+	require.Eventually(t, "the published port leads to a NATS server", func() error {
 		c, err := tls.Dial("tcp", "127.0.0.1:"+port, &tls.Config{InsecureSkipVerify: true})
 		if err == nil {
 			c.Close()
 		}
 		return err
-	})
+	}, require.Within(2*time.Minute))
 	attic := newBox(d, "hangar-test_outside", "attic", nil, line...)
 	there := harness.SDKWithKey(attic.endpoint(), d.access.AccessKey, d.access.SecretKey)
 	d.run(program, hangar("layout", "apply", "--yes", "--wait")...)
@@ -192,10 +177,10 @@ func TestJoinTheDeployment(t *testing.T) {
 	after.check(t, d.sdk)
 	d.compose(append([]string{"start"}, zone...)...)
 
-	eventually(t, "the attic is taken out", func() error {
+	require.Eventually(t, "the attic is taken out", func() error {
 		_, err := d.command(program, hangar("machine", "remove", "attic", "--yes")...)
 		return err
-	})
+	}, require.Within(2*time.Minute))
 	d.says("was removed from its cluster", 1, "docker", "logs", attic.name)
 	before.check(t, d.sdk)
 	after.check(t, d.sdk)

@@ -109,15 +109,10 @@ func TestMinIOFiles(t *testing.T) {
 			p := newMinIOProject(t, f.file, "MC_IMAGE="+client, "FOLDER="+folder)
 			p.up(server)
 			c := p.client(f.user, f.password)
-			var err error
-			for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) {
-				if _, err = c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String("uploads"), Key: aws.String("a photo"), Body: strings.NewReader("of somebody")}); err == nil {
-					break
-				}
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.Eventually(t, "an upload succeeds", func() error {
+				_, err := c.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String("uploads"), Key: aws.String("a photo"), Body: strings.NewReader("of somebody")})
+				return err
+			})
 			if _, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: aws.String("uploads"), Key: aws.String("a photo")}); err != nil {
 				t.Error(err)
 			}
@@ -171,14 +166,11 @@ func takeOverVolume(t *testing.T, server, client string) {
 func awaitSettled(d *deployment, container, server string) {
 	d.t.Helper()
 	const format = "{{.Config.Image}} {{.State.Status}} {{.State.ExitCode}} {{if .State.Health}}{{.State.Health.Status}}{{else}}healthy{{end}}"
-	var state string
-	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) { // polls Docker
-		state = strings.TrimSpace(d.run("docker", "inspect", "-f", format, container))
-		if state == server+" running 0 healthy" || !strings.HasPrefix(state, server) && strings.HasSuffix(state, " exited 0 healthy") {
-			return
-		}
-	}
-	d.t.Errorf("a container is %s", state)
+	require.Eventually(d.t, "the container is healthy or has finished", func() error {
+		state := strings.TrimSpace(d.run("docker", "inspect", "-f", format, container))
+		finished := !strings.HasPrefix(state, server) && strings.HasSuffix(state, " exited 0 healthy")
+		return require.That(finished || state == server+" running 0 healthy", "got %s", state)
+	}, require.Within(2*time.Minute))
 }
 
 // peerImage builds a variant of the server image, in which the real minio or mc replaces Hangar's

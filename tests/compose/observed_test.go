@@ -164,15 +164,13 @@ func TestObserved(t *testing.T) {
 // await asks until there is no problem.
 func (d *observed) await(t *testing.T, limit time.Duration, problem func() string) {
 	t.Helper()
-	began, last := time.Now(), ""
-	for time.Since(began) < limit {
-		if last = problem(); last == "" {
-			t.Logf("after %v", time.Since(began).Round(time.Second))
-			return
-		}
-		time.Sleep(time.Second) // scrapes and spans come when they come
+	err := require.Poll(t.Context(), func() error {
+		text := problem()
+		return require.That(text == "", "%s", text)
+	}, require.Within(limit), require.Every(time.Second))
+	if err != nil {
+		t.Errorf("expected complete metrics and traces; %v", err)
 	}
-	t.Errorf("after %v: %s", limit, last)
 }
 
 // traffic makes requests of all kinds until the test ends. Some may fail.

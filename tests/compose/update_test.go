@@ -139,12 +139,12 @@ func (d *deployment) renewCertificates() {
 	}
 	before := serial()
 	d.compose("run", "--rm", "-T", "secrets", "--renew")
-	eventually(d.t, "the balancer serves the renewed certificate", func() error {
+	require.Eventually(d.t, "the balancer serves the renewed certificate", func() error {
 		if serial() == before {
 			return errors.New("the serial number is unchanged")
 		}
 		return nil
-	})
+	}, require.Within(2*time.Minute))
 }
 
 // With another default, the first make up after docker compose up would replace the balancer.

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/tests/harness"
 )
 
@@ -73,9 +74,11 @@ func expect(ctx context.Context, t *testing.T, k *gatewayKey, what string, appli
 	t.Helper()
 	for i, c := range k.clients {
 		err := ask(c)
-		for answer(err) != want && !applied && ctx.Err() == nil {
-			time.Sleep(20 * time.Millisecond) // polls another process
-			err = ask(c)
+		if answer(err) != want && !applied {
+			require.Eventually(t, fmt.Sprintf("%s: the answer %q", what, want), func() error {
+				err = ask(c)
+				return require.That(answer(err) == want, "got %v", err)
+			}, require.During(ctx))
 		}
 		if answer(err) != want {
 			t.Errorf("%s, gateway %d: %v, want code %q", what, i, err, want)

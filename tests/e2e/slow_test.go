@@ -174,15 +174,12 @@ func TestVanishingClientsLeaveNothing(t *testing.T) {
 	vanish(40)
 	before := metric(t, s, "go_goroutines")
 	vanish(200)
-	after := metric(t, s, "go_goroutines")
 	// Idle workers of the HTTP server end on their own, after 10 to 20 s; none may
 	// stay per client.
-	for deadline := time.Now().Add(40 * time.Second); after > before+20 && time.Now().Before(deadline); after = metric(t, s, "go_goroutines") {
-		time.Sleep(200 * time.Millisecond) // polls another process
-	}
-	if after > before+20 {
-		t.Errorf("%v goroutines before, %v after", before, after)
-	}
+	require.Eventually(t, "at most 20 more goroutines", func() error {
+		after := metric(t, s, "go_goroutines")
+		return require.That(after <= before+20, "%v before, %v after", before, after)
+	}, require.Within(40*time.Second))
 	if peak := memory(t, s, "VmHWM"); peak > memoryBound {
 		t.Errorf("peak memory %d MiB", peak>>20)
 	}
@@ -323,9 +320,8 @@ func TestLargeSparseObject(t *testing.T) {
 	for i := range parts {
 		w := &wireRequest{method: "PUT", target: fmt.Sprintf("%s?partNumber=%d&uploadId=%s", objectPath(key), i+1, *out.UploadId), length: partBytes, payload: unsigned}
 		c := dial(t, s.S3)
-		if err := c.SetDeadline(time.Now().Add(time.Minute)); err != nil {
-			t.Fatal(err)
-		}
+		deadline, _ := ctx.Deadline() // the test is about memory, not throughput
+		require.NoError(t, c.SetDeadline(deadline))
 		head, _ := w.head(c.RemoteAddr().String())
 		mark := fmt.Sprintf("part %03d", i+1)
 		if _, err := io.Copy(c, io.MultiReader(strings.NewReader(head+mark), io.LimitReader(zeros{}, partBytes-int64(len(mark))))); err != nil {

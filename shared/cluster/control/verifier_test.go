@@ -56,9 +56,7 @@ func newSignedCluster(t *testing.T, shared bool) *signedCluster {
 
 func (c *signedCluster) ok(_ catalog.Revision, err error) {
 	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 }
 
 // restart restarts the process with the given root keys, or with the cluster's root key if none are

@@ -3,13 +3,15 @@ package rpc
 import (
 	"context"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // Widen waits until c has a multiplexed direct connection to each node of t, or ctx ends.
 func (c *Conn) Widen(ctx context.Context, t Target) {
 	for i, node := range t.Nodes {
-		for c.outletFor(node, t.Doors[i], forPipeline).pipeline() == nil && ctx.Err() == nil {
-			time.Sleep(time.Millisecond) // the background refresh has no signal to wait on
-		}
+		_ = require.Poll(ctx, func() error { // fails only when ctx ends
+			return require.That(c.outletFor(node, t.Doors[i], forPipeline).pipeline() != nil, "no connection")
+		}, require.Every(time.Millisecond))
 	}
 }

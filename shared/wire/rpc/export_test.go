@@ -3,15 +3,17 @@ package rpc
 import (
 	"context"
 	"time"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 // Settle waits until c has decided between a direct connection and NATS for the single node of t,
 // or ctx ends.
 func (c *Conn) Settle(ctx context.Context, t Target) {
 	o := c.bulkOutlet(t)
-	for !o.usable() && !o.knows() && ctx.Err() == nil {
-		time.Sleep(time.Millisecond) // the background refresh has no signal to wait on
-	}
+	_ = require.Poll(ctx, func() error { // fails only when ctx ends
+		return require.That(o.usable() || o.knows(), "undecided")
+	}, require.Every(time.Millisecond))
 }
 
 func (o *outlet) knows() bool {

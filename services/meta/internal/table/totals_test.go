@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/meta/internal/record"
 	"hangar.example/hangar.git/services/meta/internal/table"
 	"hangar.example/hangar.git/shared/disk/kv"
@@ -147,9 +148,7 @@ func TestTotals(t *testing.T) {
 			}
 			failures := n.writer.Stats().Failures.Load()
 			disk.fail.limited.Store(true) // the next commit fails, with nothing written
-			for n.writer.Stats().Failures.Load() == failures {
-				time.Sleep(100 * time.Microsecond)
-			}
+			require.Until(t, "a failed write", func() bool { return n.writer.Stats().Failures.Load() != failures }, require.Every(100*time.Microsecond))
 			disk.fail.limited.Store(false)
 		}
 		stop()

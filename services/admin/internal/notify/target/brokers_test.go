@@ -120,19 +120,20 @@ func (b *broker) start() bool {
 	require.NoError(b.t, process.Start())
 	b.process, b.ended = process, ended
 	go func() { process.Wait(); close(ended) }()
-	deadline := time.After(brokerTimeout)
-	for !listens(b.plain) || !listens(b.secure) {
+	exited := false
+	require.Until(b.t, "the broker listens or exits", func() bool {
 		select {
 		case <-ended:
-			said, _ := os.ReadFile(log.Name())
-			b.t.Logf("%s", said)
-			return false
-		case <-deadline:
-			b.t.Fatal("the broker does not listen")
-		case <-time.After(20 * time.Millisecond): // polls another process
+			exited = true
+		default:
 		}
+		return exited || listens(b.plain) && listens(b.secure)
+	}, require.Within(brokerTimeout))
+
+	if exited {
+		b.t.Logf("%s", require.Value(os.ReadFile(log.Name()))(b.t))
 	}
-	return true
+	return !exited
 }
 
 func listens(port string) bool {
