@@ -243,13 +243,21 @@ func (g *Gateway) Run(ctx context.Context) error {
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Seals: g.seals, While: g.deps.While,
 		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
 
-		Attributes:  g.required(feature.Versions, "An object with tags or a lock"),
-		Replicas:    g.required(feature.Replicas, "A replica"),
-		Encryption:  g.required(feature.ClientKeys, "Encryption with a customer-provided key (SSE-C)"),
-		Lifts:       g.reached(feature.Holds),
-		Sealing:     g.reached(feature.Seals),
-		Identities:  g.reached(feature.Identities),
-		Gaps:        g.reached(feature.Rewind),
+		// An older process cannot read the tags and locks of an object.
+		Attributes: g.required(feature.Versions, "An object with tags or a lock"),
+		// An older process cannot read the version ids of replicas.
+		Replicas: g.required(feature.Replicas, "A replica"),
+		// An older gateway would serve the ciphertext as content.
+		Encryption: g.required(feature.ClientKeys, "Encryption with a customer-provided key (SSE-C)"),
+		// An older process cannot read that a legal hold was lifted.
+		Lifts: g.reached(feature.Holds),
+		// An older process cannot decrypt objects that are encrypted at rest.
+		Sealing: g.reached(feature.Seals),
+		// An older process cannot read when a replica arrived.
+		Identities: g.reached(feature.Identities),
+		// An older process cannot read the gaps in a version history.
+		Gaps: g.reached(feature.Rewind),
+		// An older event sender does not read the outbox that several targets share.
 		CommonNotes: g.reached(feature.Replicas),
 	}))
 	g.store.Store(store)
