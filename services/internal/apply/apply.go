@@ -108,7 +108,9 @@ type run struct {
 	file    *applyfile.File
 	options Options
 	result  Result
-	owner   string // identifies the file in the store
+	identity
+	// inheritedKeys records that the run prunes a key that the file created under an earlier identity.
+	inheritedKeys bool
 
 	repeats  map[string]int            // successful runs, by step.id
 	failed   map[string]bool           // optional steps, by step.id
@@ -159,6 +161,9 @@ func (r *run) round(ctx context.Context) (done bool, _ error) {
 		}
 		if r.options.Prune && r.options.Scope == Everything {
 			p.noticeUndeclaredAccess(ctx)
+		}
+		if r.inheritedKeys {
+			p.notice("This file has no name, and counts as the new version of an earlier unnamed file. If a store has several files, give each a name field.")
 		}
 		r.result.Notices, r.result.Failures = p.notices, append(p.failures, r.result.Failures...)
 		if r.late {

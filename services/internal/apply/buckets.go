@@ -189,7 +189,7 @@ func (p *planner) pruneBuckets(ctx context.Context) error {
 func (b *bucketPlan) prune(ctx context.Context) error {
 	switch {
 	case !b.owns(bucketPart):
-		b.noticeSharedOwner(bucketPart)
+		b.reportKept(bucketPart)
 		names := b.stored.Info.GlobalAliases
 		if !slices.ContainsFunc(names, func(name string) bool { return !b.owns(aliasPart(name)) }) {
 			b.planAliases(names) // a bucket must keep at least one name

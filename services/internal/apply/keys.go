@@ -152,6 +152,16 @@ func (r *resource) planAttributes(k *adminv2.ApplyKey, want *applyfile.Key) erro
 	if differs("expires", applyfile.Inline("", have.Expires), applyfile.Inline("", want.Expires), want.Expires != nil) {
 		update.Expiration, update.NeverExpires = want.Expires, want.Expires == nil
 	}
+
+	declaresPolicy := want.Policy != nil || want.Folder != nil
+	if !declaresPolicy {
+		rest, err := r.prunedPolicy(have.Policy)
+		if err != nil {
+			return fmt.Errorf("%s: %w", r.label, err)
+		}
+		want = &applyfile.Key{Policy: rest}
+	}
+
 	var bucket adminv2.BucketID
 	if want.Folder != nil {
 		if bucket, err = r.useBucket(folder.Bucket, r.path.With("folder", "bucket")); err != nil && !errors.Is(err, errSkipped) {
@@ -160,8 +170,8 @@ func (r *resource) planAttributes(k *adminv2.ApplyKey, want *applyfile.Key) erro
 	}
 	switch {
 	case errors.Is(err, errSkipped): // the folder's bucket is gone
-		r.live["policy"] = true
-	case !differs("policy", policyText(have), policyText(want), want.Policy != nil || want.Folder != nil):
+		r.live[policyPart] = true
+	case !differs(policyPart, policyText(have), policyText(want), declaresPolicy):
 	case want.Folder != nil:
 		update.Folder = &adminv2.KeyFolder{BucketID: string(bucket), Prefix: folder.Prefix, Read: folder.Read, Write: folder.Write}
 	case want.Policy != nil:
@@ -184,7 +194,10 @@ func (p *planner) pruneKeys() error {
 		}
 		switch r := p.keyResource(k); {
 		case !r.owns(keyPart):
-			if r.noticeSharedOwner(keyPart); r.owns(adoptedPrefix+keyPart) && !p.usedKeys[id] {
+			if !p.usedKeys[id] {
+				r.reportKept(keyPart)
+			}
+			if r.owns(adoptedPrefix+keyPart) && !p.usedKeys[id] {
 				p.notice("%s is no longer in the file, and still works, because the file did not create it: revoke it with hangar key delete %s", r.label, shell.Quote(id))
 			}
 			if err := r.planAttributes(k, &applyfile.Key{}); err != nil {
@@ -198,6 +211,7 @@ func (p *planner) pruneKeys() error {
 			// Deleting the key would also delete its service accounts, which the file did not create.
 			p.failures = append(p.failures, fmt.Sprintf("%s was not pruned, because it has service accounts: to delete them with it, run hangar key delete %s", r.label, shell.Quote(id)))
 		default:
+			p.inheritedKeys = p.inheritedKeys || slices.Contains(p.replaced, k.Applied[keyPart])
 			r.add(phaseRevoke, r.call(adminclient.DeleteKey.With("id", id).Request), Change{Action: Remove, Resource: r.label})
 		}
 	}

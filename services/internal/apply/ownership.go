@@ -1,72 +1,32 @@
 package apply
 
 import (
-	"crypto/sha256"
+	"cmp"
+	"encoding/json"
 	"fmt"
-	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/apply/applyfile"
+	"hangar.example/hangar.git/shared/domain/policy"
 )
 
 // The store records which file owns each part of a bucket or key, and a file prunes only its own
 // parts. See docs/format/control.md.
 const (
-	// sharedOwner is the owner that release 1.0 recorded for all files without a name.
-	sharedOwner = "default"
 	// adoptedPrefix marks a part that existed before a file declared it.
 	adoptedPrefix = "declared "
+	policyPart    = "policy"
 )
 
-func isUnnamed(owner string) bool { return owner == sharedOwner || strings.Contains(owner, "@") }
-
-// identify returns the owner that the file records: its name, or else its base name and a hash of its
-// path. A file in a new directory, as in a CI job, continues the file of the same base name that owns
-// one of its buckets or keys.
-func identify(f *applyfile.File, s *store) (string, error) {
-	if f.Name != "" {
-		return f.Name, nil
-	}
-	keys, buckets := slices.Sorted(maps.Keys(f.Keys)), slices.Sorted(maps.Keys(f.Buckets))
-	origin, err := filepath.Abs(f.Source())
-	if err != nil {
-		return "", err
-	}
-	if f.Source() == applyfile.Stdin {
-		origin = fmt.Sprint(keys, buckets)
-	}
-	base := fmt.Sprintf("%.32s@", strings.ToValidUTF8(filepath.Base(f.Source()), "_"))
-	own := fmt.Sprintf("%s%.4x", base, sha256.Sum256([]byte(origin)))
-	known, earlier := false, map[string]bool{}
-	visit := func(applied map[string]string, declared bool) {
-		for _, owner := range applied {
-			known = known || owner == own
-			if declared && strings.HasPrefix(owner, base) {
-				earlier[owner] = true
-			}
-		}
-	}
-	for id, k := range s.keys {
-		visit(k.Applied, f.Keys[id] != nil)
-	}
-	for name, b := range s.buckets {
-		visit(b.Applied, f.Buckets[name] != nil)
-	}
-	if known || len(earlier) != 1 {
-		return own, nil
-	}
-	return slices.Collect(maps.Keys(earlier))[0], nil
-}
-
 // owns reports whether the store records the file as the owner of an entry.
-func (r *resource) owns(entry string) bool { return r.applied[entry] == r.owner }
+func (r *resource) owns(entry string) bool { return r.includes(r.applied[entry]) }
 
 // record makes the file the owner of an entry.
 func (r *resource) record(entry string) {
-	if r.live[entry] = true; !r.owns(entry) {
+	r.live[entry] = true
+	if !r.owns(entry) {
 		r.mark.Add = append(r.mark.Add, entry)
 	}
 }
@@ -81,34 +41,132 @@ func (r *resource) adopt(part string) {
 	}
 }
 
-// mayPrune reports whether --prune removes an undeclared part. When a whole bucket or key leaves the
-// file, it loses only the adopted parts that grant access: the others, such as an expiry or a quota,
-// were made by hand and may still protect it.
-func (r *resource) mayPrune(part, value string) bool {
-	restricts := part == "policy" && strings.Contains(value, "Deny")
-	return r.owns(part) || r.owns(adoptedPrefix+part) && (r.file.Has(r.path) || grantsAccess(part) && !restricts)
+// mayPrune reports whether --prune removes an undeclared part. A part that was made by hand is removed
+// only if it grants access or deletes objects. Any other, such as a quota, may be a protection.
+func (r *resource) mayPrune(part string) bool {
+	switch {
+	case r.owns(part):
+		return true
+	case !r.owns(adoptedPrefix + part):
+		return false
+	case part == "cors", part == "lifecycle":
+		return r.file.Has(r.path) // a bucket that leaves the file keeps working as before
+	}
+	return grantsAccess(part)
 }
 
 func grantsAccess(part string) bool {
-	return strings.HasPrefix(part, permissionsPart("")) || slices.Contains([]string{"policy", "acl", "website", "createBuckets"}, part)
+	return strings.HasPrefix(part, permissionsPart("")) || slices.Contains([]string{policyPart, "acl", "website", "createBuckets"}, part)
 }
 
-// noticeSharedOwner names an undeclared bucket or key that release 1.0 created. It may belong to any
-// file without a name, so it is not pruned.
-func (r *resource) noticeSharedOwner(part string) {
-	if r.options.Prune && isUnnamed(r.owner) && r.applied[part] == sharedOwner {
-		r.notice("%s is kept: Hangar 1.0 did not record which file created it. If this is the store's only file, add the line name: %s to prune it", r.label, sharedOwner)
+// prunedPolicy returns the rest of an undeclared policy after pruning, or nil if nothing remains. A
+// policy that was made by hand keeps its Deny statements.
+func (r *resource) prunedPolicy(stored *policy.Document) (rest *policy.Document, err error) {
+	if stored == nil || r.owns(policyPart) || !r.owns(adoptedPrefix+policyPart) {
+		return rest, nil
+	}
+
+	rest, err = denyStatements(stored)
+	if err != nil || rest == nil {
+		return nil, err
+	}
+	if !r.file.Has(r.path) {
+		return stored, nil
+	}
+	if r.options.Prune {
+		r.notice("%s: the policy keeps its Deny statements, because the file did not create it", r.label)
+	}
+	return rest, nil
+}
+
+// denyStatements returns d without its Allow statements, or nil if it has no others.
+func denyStatements(d *policy.Document) (rest *policy.Document, err error) {
+	var text struct {
+		Version   string `json:",omitempty"`
+		Statement any
+	}
+	decoder := json.NewDecoder(strings.NewReader(d.String()))
+	decoder.UseNumber()
+	if err := decoder.Decode(&text); err != nil {
+		return nil, err
+	}
+
+	all, isList := text.Statement.([]any)
+	if !isList {
+		all = []any{text.Statement}
+	}
+	denials := slices.DeleteFunc(slices.Clone(all), isAllow)
+	switch len(denials) {
+	case 0:
+		return rest, nil
+	case len(all):
+		return d, nil
+	}
+
+	text.Statement = denials
+	encoded, err := json.Marshal(text)
+	if err != nil {
+		return nil, err
+	}
+	if d.Bucket() == "" {
+		return policy.ForKey(encoded)
+	}
+	return policy.ForBucket(encoded, d.Bucket())
+}
+
+func isAllow(statement any) bool {
+	fields, _ := statement.(map[string]any)
+	for name, value := range fields {
+		if strings.EqualFold(name, "Effect") {
+			return strings.EqualFold(fmt.Sprint(value), "Allow")
+		}
+	}
+	return false
+}
+
+// reportKept explains why pruning keeps an undeclared part that may once have been in the file. Access
+// that the operator may believe to be revoked fails the run.
+func (r *resource) reportKept(part string) {
+	if !r.options.Prune {
+		return
+	}
+
+	label, whole := r.label, part == keyPart || part == bucketPart
+	if !whole {
+		label += ": " + part
+	}
+	owner := cmp.Or(r.applied[part], r.applied[adoptedPrefix+part])
+	access := part == keyPart || grantsAccess(part)
+	const advice = "remove it by hand if it is obsolete, and give each file a name field"
+
+	switch {
+	case r.includes(owner):
+		if !whole && r.file.Has(r.path) {
+			r.notice("%s is kept, because the file did not create it: remove it by hand if it is obsolete", label)
+		}
+	case access && slices.Contains(r.ambiguous, owner):
+		r.failures = append(r.failures, fmt.Sprintf("%s was not pruned, because %s declared it, which may be another file: %s", label, baseOf(owner), advice))
+	case !isUnnamed(r.owner):
+	case owner == sharedOwner && (whole || access):
+		r.notice("%s is kept, because Hangar 1.0 did not record which of the store's files created it: %s", label, advice)
+	case part == keyPart && temporaryName.MatchString(baseOf(owner)):
+		r.notice("%s is kept, because another file (%s) declared it: %s", label, baseOf(owner), advice)
 	}
 }
 
 // finish plans the update of the ownership record. Entries of deleted parts are dropped, so that a
 // part that is later created by hand is not pruned.
 func (r *resource) finish() {
-	for entry := range applyfile.Sorted(r.applied) {
-		if r.owns(entry) && !r.live[strings.TrimPrefix(entry, adoptedPrefix)] {
+	for entry, owner := range applyfile.Sorted(r.applied) {
+		switch {
+		case !r.includes(owner):
+		case owner != r.owner: // only its owner can drop an entry, so that waits for the next round
+			r.mark.Add = append(r.mark.Add, entry)
+		case !r.live[strings.TrimPrefix(entry, adoptedPrefix)]:
 			r.mark.Remove = append(r.mark.Remove, entry)
 		}
 	}
+
 	if len(r.mark.Add)+len(r.mark.Remove) > 0 {
 		subject := fmt.Sprint(r.label, ": record ", r.mark.Add, r.mark.Remove)
 		r.steps = append(r.steps, step{phaseMark, subject, nil, r.call(adminclient.MarkApplied(r.mark).Request)})

@@ -3,9 +3,12 @@ package apply_test
 import (
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
@@ -37,29 +40,120 @@ func TestPruneRevokesExportedAccess(t *testing.T) {
 	}
 }
 
-func TestUnnamedFilesPruneOnlyTheirOwnKeys(t *testing.T) {
+func TestPruneRecognizesEarlierVersionsOfUnnamedFiles(t *testing.T) {
 	t.Parallel()
-	s := start(t)
-	for _, run := range [][2]string{{"a/hangar.yaml", "aaa"}, {"b/hangar.yaml", "bbb"}, {"a/loki.yaml", "ccc"}, {"stdin", "ddd"}, {"stdin", "eee"}} {
-		s.path = run[0]
-		s.expect("keys: {"+run[1]+": {secret: {env: SECRET_APP}}}\nbuckets: {"+run[1]+": {}}", prune, "+ key "+run[1], "+ bucket "+run[1])
+	s, dir := start(t), t.TempDir()
+	existing := func(name string) string {
+		path := filepath.Join(dir, name)
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		return path
 	}
-	s.expect("buckets: {ddd: {}}", prune, "- key ddd")
-	s.path = "moved/hangar.yaml"
-	s.expect("buckets: {bbb: {}}", prune, "- key bbb")
+
+	const shared = "\nbuckets: {shared: {}}"
+	for _, c := range []struct {
+		first, second, common string
+		revoked, fails        bool
+	}{
+		{first: "stdin", second: "stdin", revoked: true},
+		{first: "tmp.Ab3dEf9hIj", second: "tmp.kLmn0pQrsT", revoked: true},
+		{first: existing("tmpab_cdefg.yaml"), second: existing("tmphijklmno.yaml"), common: shared, revoked: true},
+		{first: "tmp.Ab3dEf9hIj/hangar.yaml", second: "tmp.kLmn0pQrsT/hangar.yaml", revoked: true},
+		{first: "a/hangar.yaml", second: "b/hangar.yaml", common: shared, revoked: true},
+		{first: "deleted.yaml", second: "renamed.yaml", common: shared, revoked: true},
+		{first: "a/hangar.yaml", second: "b/hangar.yaml"},
+		{first: "loki.yaml", second: "nextcloud.yaml"},
+		{first: "loki.yaml", second: "stdin", common: shared},
+		{first: existing("app1.yaml"), second: existing("app2.yaml")},
+		{first: existing("loki.yaml"), second: existing("nextcloud.yaml"), common: shared},
+		{first: existing("run-17.yaml"), second: existing("run-18.yaml"), common: shared, fails: true},
+	} {
+		s.path = c.first
+		s.apply("keys: {old: {}}"+c.common, prune)
+		s.path = c.second
+		result, err := s.try("keys: {new: {}}"+c.common, prune)
+		require.NoError(t, err)
+
+		revoked := !strings.Contains(s.export(), "old:")
+		if revoked != c.revoked || (len(result.Failures) > 0) != c.fails {
+			t.Errorf("revoked: %t, failures: %q, want %+v", revoked, result.Failures, c)
+		}
+
+		s.apply("name: reset\nkeys: {old: {}, new: {}}"+shared, plain)
+		s.apply("name: reset\nkeys: {}", prune)
+	}
 }
 
-func TestUnnamedFileInheritsOnlyDeclaredEntriesOfRelease10(t *testing.T) {
+func TestKnownPipelinesPruneOnlyTheirOwnKeys(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	s.apply("name: default\nkeys: {loki: {}, nextcloud: {}}", plain)
-	if out := s.apply("keys: {loki: {}}", prune); !strings.HasPrefix(out, "key nextcloud is kept") {
-		t.Fatal(out)
+	s.path = "stdin"
+	s.apply("keys: {aaa: {}}\nbuckets: {aaa: {}}", plain)
+	s.apply("keys: {bbb: {}}\nbuckets: {bbb: {}}", plain)
+
+	const want = "- key aaa\nkey bbb is kept"
+	if out := s.apply("buckets: {aaa: {}}", prune); !strings.HasPrefix(out, want) {
+		t.Errorf("got %q, want the prefix %q", out, want)
 	}
-	if out := s.apply("keys: {}", prune); !strings.HasPrefix(out, "- key loki\nkey nextcloud is kept") {
-		t.Fatal(out)
+}
+
+func TestOnlyUnnamedFileInheritsEntriesOfRelease10(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	expect := func(want string) {
+		t.Helper()
+		if out := s.apply("keys: {loki: {}}", prune); !strings.HasPrefix(out, want) {
+			t.Fatalf("got %q, want the prefix %q", out, want)
+		}
 	}
-	s.expect("name: default\nkeys: {}", prune, "- key nextcloud")
+
+	s.apply("name: default\nkeys: {loki: {}, removed: {}}", plain)
+	expect("- key removed\nThis file has no name")
+
+	s.apply("name: default\nkeys: {immich: {}, nextcloud: {}}", plain)
+	s.path = "immich.yaml"
+	s.apply("keys: {immich: {}}", plain)
+	s.path = "f.yaml"
+	expect("key nextcloud is kept")
+}
+
+func TestPruneKeepsHandMadeRestrictions(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.apply(`name: by-hand
+keys:
+  app:
+    secret: {env: SECRET_APP}
+    expires: 2099-01-01T00:00:00Z
+    policy:
+      Version: "2012-10-17"
+      Statement:
+        - {Effect: Allow, Action: "s3:ListBucket", Resource: "*"}
+        - {Effect: Deny, Action: "s3:PutObject", Resource: "arn:aws:s3:::records/closed"}
+buckets:
+  records:
+    maxObjects: 7
+    lifecycle: [{expireAfterDays: 30}]
+    policy:
+      Version: "2012-10-17"
+      Statement:
+        - {Effect: Allow, Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::records/*"}
+        - {Effect: Deny, Principal: "*", Action: "s3:DeleteObject", Resource: "arn:aws:s3:::records/*"}`, plain)
+	parts := []string{"key", "bucket", "expires", "policy", "maxObjects", "lifecycle"}
+	s.post("MarkApplied", nil, adminv2.AppliedChange{AccessKeyID: "app", File: "by-hand", Remove: parts})
+	s.post("MarkApplied", nil, adminv2.AppliedChange{BucketID: s.bucketID("records"), File: "by-hand", Remove: parts})
+
+	s.expect(s.export(), plain)
+	out := s.apply(appKey+"buckets: {records: {permissions: {app: [write]}}}", prune)
+	for _, want := range []string{"expires is kept", "maxObjects is kept", "keeps its Deny", "- bucket records: lifecycle"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
+	s.expectS3(200, "app", firstSecret, http.MethodPut, "records/open")
+	s.expectS3(403, "app", firstSecret, http.MethodPut, "records/closed")
+	s.expectS3(403, "app", firstSecret, http.MethodDelete, "records/open")
+	s.expectS3(403, "app", firstSecret, http.MethodGet, "records/open")
+	s.expectS3(403, "app", firstSecret, http.MethodGet, "records")
 }
 
 func TestExportAppliesAfterAKeyWasDeleted(t *testing.T) {

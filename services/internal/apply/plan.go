@@ -65,7 +65,7 @@ func (r *run) plan(ctx context.Context) (*planner, error) {
 		return nil, err
 	}
 	if r.owner == "" {
-		if r.owner, err = identify(r.file, s); err != nil {
+		if r.identity, err = identify(r.file, s, r.options.Prune); err != nil {
 			return nil, err
 		}
 	}
@@ -134,11 +134,14 @@ func (p *planner) resource(label string, path applyfile.Path, applied map[string
 func (r *resource) diff(part, have, want string, declared bool) (c Change, differs bool) {
 	r.live[part] = have != ""
 	c = Change{Action: Update, Resource: r.label, Field: part, From: have, To: want}
-	if have != "" && want != "" {
+	if declared && have != "" && want != "" {
 		r.adopt(part)
 	}
 	switch {
-	case have == want, !declared && !r.mayPrune(part, have):
+	case have == want:
+		return c, false
+	case !declared && !r.mayPrune(part):
+		r.reportKept(part)
 		return c, false
 	case !declared && !r.options.Prune:
 		r.notice("%s: %s is no longer in the file: --prune removes it", r.label, part)

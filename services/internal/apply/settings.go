@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -22,6 +23,13 @@ func (b *bucketPlan) planSettings() error {
 	if err != nil && !skipLogging {
 		return err
 	}
+	if !b.file.Has(b.path.With(policyPart)) {
+		want.Policy, err = b.prunedPolicy(b.have.Policy)
+		if err != nil {
+			return fmt.Errorf("%s: %w", b.label, err)
+		}
+	}
+
 	var changes []Change
 	values, result := map[string]any{}, b.stored.Info.Settings
 	for _, kind := range setting.Kinds() {

@@ -16,7 +16,7 @@ import (
 func (p *planner) noticeUndeclaredAccess(ctx context.Context) {
 	for _, b := range p.store.Buckets {
 		name := p.declared[b.Info.ID]
-		if name == "" && b.Applied[bucketPart] != p.owner && b.Applied[adoptedPrefix+bucketPart] != p.owner {
+		if name == "" && !p.includes(b.Applied[bucketPart]) && !p.includes(b.Applied[adoptedPrefix+bucketPart]) {
 			continue
 		}
 		list, err := adminclient.ListBucketAccess.With("bucket", string(b.Info.ID)).Fetch(ctx, p.api)
