@@ -1,9 +1,6 @@
 package bucketcmd
 
 import (
-	"fmt"
-	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -66,55 +63,6 @@ func objectDeleted(c *command.CLI) *cobra.Command {
 			})
 		}),
 	}
-}
-
-func objectRestore(c *command.CLI) *cobra.Command {
-	var since time.Duration
-	var isPrefix bool
-	cmd := &cobra.Command{
-		Use: "restore BUCKET KEY", Short: "Restore deleted objects", Args: cobra.ExactArgs(2),
-		Long: `Restore the last version of a deleted object. If KEY ends with a slash, or no object
-has that key, restore all deleted objects whose key begins with it; "" selects the
-whole bucket. Existing objects are not changed.`,
-		Example: "  hangar object restore photos 2026/cat.jpg\n  hangar object restore photos \"\" --deleted-within 2h",
-		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) (err error) {
-			exact := !isPrefix && args[1] != "" && !strings.HasSuffix(args[1], "/")
-			if exact {
-				_, err := c.Call(cmd, adminclient.ListObjectVersions.With("bucketId", string(b.ID)).With("key", args[1]).Request)
-				if adminclient.HasStatus(err, http.StatusNotFound, http.StatusForbidden) {
-					exact = false // a token may be limited to listing and restoring deleted objects
-				} else if err != nil {
-					return err
-				}
-			}
-			restored := adminv2.Restored{Keys: []string{}}
-			err = deletedPages(c, cmd, b, args[1], func(page adminv2.DeletedObjects) error {
-				keys := make([]string, 0, len(page.Objects))
-				for _, o := range page.Objects {
-					if (!exact || o.Key == args[1]) && (since == 0 || time.Since(o.Deleted) <= since) {
-						keys = append(keys, o.Key)
-					}
-				}
-				for some := range slices.Chunk(keys, 1000) {
-					done, err := command.Fetch(c, cmd, adminclient.RestoreObjects(adminv2.Restoration{BucketID: b.ID, Keys: some}))
-					if err != nil {
-						return err
-					}
-					restored.Keys = append(restored.Keys, done.Keys...)
-				}
-				return nil
-			})
-			if err != nil {
-				return fmt.Errorf("%w; %s restored so far, and the command can be repeated", err, terminal.Plural(int64(len(restored.Keys)), "object"))
-			}
-			return c.Print(cmd, restored, func(p *terminal.Page) {
-				p.Line(terminal.Plural(int64(len(restored.Keys)), "object"), " restored.")
-			})
-		}),
-	}
-	cmd.Flags().BoolVar(&isPrefix, "prefix", false, "treat KEY as a prefix even if an object has that key")
-	cmd.Flags().Var(terminal.Span{To: &since}, "deleted-within", "only objects that were deleted within this time, such as 2h")
-	return cmd
 }
 
 func objectVersionList(c *command.CLI) *cobra.Command {
