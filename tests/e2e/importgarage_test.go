@@ -223,4 +223,11 @@ func TestImportFromGarage(t *testing.T) {
 	run(other, 0, "K2V items are not copied", as(anna))
 	run(other, 1, "belongs to another bucket", as(bert)+" --merge")
 	run(other, 1, "belongs to another bucket", as(bert)+" --back")
+
+	// A copy of the copy has no record of its origin, like an import by release 1.0.
+	unrecorded := harness.Start(t)
+	run(other, 0, "", "hangar bucket allow backup "+harness.AccessKey+" --read --owner")
+	run(unrecorded, 0, "", "export AWS_ACCESS_KEY_ID="+harness.AccessKey+" AWS_SECRET_ACCESS_KEY="+harness.SecretKey+"; hangar import "+other.S3+" backup")
+	run(unrecorded, 1, "unknown origin", as(bert))
+	run(unrecorded, 0, `"alreadyThere": 1`, as(anna)+" --json")
 }

@@ -26,7 +26,7 @@ func TestImportFromRunningMinIO(t *testing.T) {
 		t.Helper()
 		v.hangar(exit, want, append([]string{"import", "http://" + v.addr, "--data", to.Dir}, args...)...)
 	}
-	run(6, "--accept-missing", "--report", v.mc+"/report")
+	run(6, "not taken over", "--strict", "--report", v.mc+"/report")
 	report, err := os.ReadFile(v.mc + "/report")
 	for _, want := range []string{"plain,'=1+1,", "also covers tmp/", "ExpiredObjectAllVersions is not supported"} {
 		if !strings.Contains(string(report), want) {
@@ -38,7 +38,7 @@ func TestImportFromRunningMinIO(t *testing.T) {
 	hangar := minioVolume{ctx: v.ctx, addr: strings.TrimPrefix(to.S3, "http://")}
 	before := hangar.status("/plain/parts")
 	v.admin("anonymous set none m/plain")
-	run(0, `"alreadyThere": 2`, "--accept-missing", "--json")
+	run(0, `"alreadyThere": 2`, "--json")
 	if after := hangar.status("/plain/parts"); before != http.StatusOK || after != http.StatusForbidden {
 		t.Errorf("anonymous clients get %d with MinIO's policy, and %d after its removal", before, after)
 	}

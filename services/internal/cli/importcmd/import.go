@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,10 +42,10 @@ type importer struct {
 	api                     *adminclient.Client // set by createTemporaryKey
 	drives                  *diskstore.Store    // nil unless the source is MinIO's drives
 
-	garageAdmin, garageK2V, k2v string
-	acceptMissing, merge        bool
-	garage                      *garage.Import   // nil unless the source is Garage
-	catalog                     *migrate.Catalog // nil if the admin token may not read it
+	garageAdmin, garageK2V, k2v  string
+	acceptMissing, strict, merge bool
+	garage                       *garage.Import   // nil unless the source is Garage
+	catalog                      *migrate.Catalog // nil if the admin token may not read it
 	// rest has the outcomes that belong to no bucket.
 	rest ledger.Ledger
 }
@@ -69,7 +70,8 @@ From Garage, --garage-admin and its admin token in GARAGE_ADMIN_TOKEN replace th
 credentials, and also bring keys, permissions, aliases and quotas. --garage-k2v adds
 K2V items. See docs/operations/garage.md.
 
-The exit code is 6 if an object, a user or a setting was not copied.
+The exit code is 6 if data, a user, a policy, Object Lock or default encryption was
+not copied. Other settings that the target lacks are listed; see --strict.
 
 If MinIO no longer runs, FROM lists its drives: the directories that it was started
 on. They are only read, and some may be missing. Encrypted objects need
@@ -87,6 +89,8 @@ docs/operations/minio-disks.md.`,
 	cmd.Flags().BoolVar(&m.users, "users", false, "import MinIO's users, groups, policies and service accounts (default: if no bucket is named)")
 	cmd.Flags().IntVar(&m.parallel, "parallel", 0, "how many objects are copied at once (default 16)")
 	cmd.Flags().BoolVar(&m.acceptMissing, "accept-missing", false, "exit with 0 even if the target cannot have some settings; --partial implies it")
+	cmd.Flags().BoolVar(&m.strict, "strict", false, "exit with 6 if the target lacks any setting, such as a replication rule; --garage-admin implies it")
+	cmd.MarkFlagsMutuallyExclusive("strict", "accept-missing")
 	cmd.Flags().StringVar(&m.garageAdmin, "garage-admin", "", "URL of Garage's Admin API; the token is read from GARAGE_ADMIN_TOKEN or GARAGE_ADMIN_TOKEN_FILE")
 	cmd.Flags().StringVar(&m.garageK2V, "garage-k2v", "", "URL of Garage's K2V API")
 	cmd.Flags().StringVar(&m.k2v, "k2v", "", "URL of Hangar's K2V endpoint (default from --data)")
@@ -174,15 +178,21 @@ func (m *importer) run(c *command.CLI, cmd *cobra.Command, args []string) (err e
 	for _, b := range done {
 		all.Add(b.Report...)
 	}
-	return cmp.Or(err, m.verdict(all.Report()))
+	return cmp.Or(err, m.verdict(all.Report(), done))
 }
 
 // verdict derives the exit code from the ledger of the whole import.
-func (m *importer) verdict(r ledger.Report) error {
+func (m *importer) verdict(r ledger.Report, buckets []migrate.Copied) error {
+	// With --back, the other store's lack of a feature is expected.
+	essential := m.garageAdmin != "" || !m.back && slices.ContainsFunc(buckets, migrate.LacksEssentials)
+	accepted := m.acceptMissing || m.partial
+
 	switch missing := r.Of(migrate.SettingMissing).Count; {
 	case r.Count(ledger.Failed) > missing:
 		return command.PartialError(errors.New("not everything was copied: see above, and repeat the command"))
-	case missing > 0 && !m.acceptMissing && !m.partial:
+	case missing > 0 && m.strict:
+		return command.PartialError(errors.New("some settings or data were not taken over: see above"))
+	case missing > 0 && essential && !accepted:
 		return command.PartialError(errors.New("some settings or data were not taken over: see above. If you do not need them, pass --accept-missing"))
 	}
 	return nil

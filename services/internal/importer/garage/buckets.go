@@ -61,11 +61,12 @@ func (g *Import) Pair(ctx context.Context, source *adminv2.BucketInfo) (b *migra
 			return nil, err
 		}
 	}
-	if err = allow(ctx, g.Hangar.API, b.ID, g.To.KeyID, adminv2.BucketPermChange{Read: true, Write: true, Owner: true}); err == nil && !known {
-		err = g.checkUnused(ctx, source, b)
-	}
+	err = allow(ctx, g.Hangar.API, b.ID, g.To.KeyID, adminv2.BucketPermChange{Read: true, Write: true, Owner: true})
 	if err == nil && source.ID != "" { // only an owner may read the website and CORS settings
 		err = explain(allow(ctx, g.Garage, source.ID, g.From.KeyID, adminv2.BucketPermChange{Read: true, Owner: true}))
+	}
+	if err == nil && !known {
+		err = g.checkUnused(ctx, source, b)
 	}
 	if err != nil {
 		return nil, err
@@ -118,10 +119,54 @@ func (g *Import) checkUnused(ctx context.Context, source *adminv2.BucketInfo, b 
 	if err == nil && !g.Back {
 		counted, err = adminclient.GetBucketInfo.With("id", name).Fetch(ctx, g.Hangar.API)
 	}
-	if err == nil && !g.Merge && (len(objects) > 0 || counted.K2VItems > 0) {
-		return errors.New("the target has a bucket of this name with data of unknown origin, so nothing was copied. If both are the same bucket, pass --merge")
+	if err != nil || g.Merge || len(objects) == 0 && counted.K2VItems == 0 {
+		return err
 	}
-	return err
+
+	imported, err := g.wasImported(ctx, source, b)
+	if err != nil || imported {
+		return err
+	}
+	return errors.New("the target has a bucket of this name with data of unknown origin, so nothing was copied. If both are the same bucket, pass --merge")
+}
+
+// wasImported recognizes an import by release 1.0, which recorded no pairs: at least half of a sample
+// of objects have the same key, content and modification time in both buckets.
+func (g *Import) wasImported(ctx context.Context, source *adminv2.BucketInfo, b *migrate.NotedBucket) (bool, error) {
+	originals, err := firstObjects(ctx, g.From, cmp.Or(string(source.ID), Name(source)))
+	if err != nil {
+		return false, err
+	}
+	copies, err := firstObjects(ctx, g.To, string(b.ID))
+	if err != nil {
+		return false, err
+	}
+
+	same := 0
+	for key, original := range originals {
+		if copied, ok := copies[key]; ok && original.SameContent(&copied) {
+			same++
+		}
+	}
+	return same > 0 && 2*same >= min(len(originals), len(copies)), nil
+}
+
+// firstObjects returns the non-empty objects on the first page of a bucket's listing, by key.
+func firstObjects(ctx context.Context, store migrate.Store, name string) (map[string]remote.Version, error) {
+	bucket, err := store.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer bucket.Close()
+
+	page, err := bucket.Pages(remote.Query{}).Next(ctx)
+	objects := map[string]remote.Version{}
+	for _, o := range page {
+		if o.Size > 0 {
+			objects[o.Key] = o
+		}
+	}
+	return objects, err
 }
 
 // ignoredACLs is the part that lets uploads name an ACL such as public-read, which Garage ignores.

@@ -87,6 +87,17 @@ var (
 	SettingDiffers = ledger.Outcome{Status: ledger.Skipped, Reason: "different in the target"}
 )
 
+// essentials names the items of SettingMissing that are data, or that protect data.
+var essentials = []string{hiddenVersions, hiddenTags, hiddenLocks, hiddenMetadata, "object lock", "default encryption", "policy"}
+
+// LacksEssentials reports whether the target lacks data or a protection that the source bucket has.
+// An item that the report counts but does not name may be one.
+func LacksEssentials(c Copied) bool {
+	missing := c.Report.Of(SettingMissing)
+	return missing.Count > int64(len(missing.Items)) ||
+		slices.ContainsFunc(missing.Items, func(item ledger.Item) bool { return slices.Contains(essentials, item.Name) })
+}
+
 // Outcome returns the ledger's form of r.
 func (r Result) Outcome() ledger.Outcome {
 	o := ledger.Outcome{Status: ledger.Done, Reason: string(r)}

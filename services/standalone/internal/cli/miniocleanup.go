@@ -67,7 +67,10 @@ func minioCleanup(c *command.CLI, cmd *cobra.Command, f cleanupFlags) (err error
 		}
 	}
 	if len(cleanup.Drives()) > 1 && !cleanup.Begun() && !f.acceptNoRedundancy {
-		if err := checkRedundancy(c, cmd); err != nil {
+		switch err := checkRedundancy(c, cmd); {
+		case err != nil && f.dryRun:
+			fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", terminal.Clean(err.Error()))
+		case err != nil:
 			return err
 		}
 	}
