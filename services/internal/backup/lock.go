@@ -6,9 +6,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,8 +31,11 @@ var ErrLocked = errors.New("another backup or prune is running")
 
 var errLockLost = errors.New("this run was paused for so long that another one has taken over its lock: run it again")
 
-// lockName matches the name of a lock file: the id of its run, and a serial number.
-var lockName = regexp.MustCompile(`^` + locksFolder + `/([A-Z2-7]+)-\d+$`)
+// lockName matches the name of a lock file: the id of its run, and a serial number or the suffix of endMarker.
+var lockName = regexp.MustCompile(`^` + locksFolder + `/([A-Z2-7]+)-(\d+|ended)$`)
+
+// endMarker names the file that declares the lock files of a run stale. It sorts after them.
+func endMarker(id string) string { return locksFolder + "/" + id + "-ended" }
 
 // lease excludes other writers from a repository that has no locks of its own.
 //
@@ -114,20 +119,32 @@ func (l *lease) checkOthers(ctx context.Context, next string) error {
 	} else if exists && now.Sub(since) < lockTTL {
 		return nil // any other run sees this lease, and gives up
 	}
-	for name, since := range written {
-		switch m := lockName.FindStringSubmatch(name); {
-		case m == nil || m[1] == l.id:
-		case now.Sub(since) < lockTTL && !hasExited(m[1]):
-			return fmt.Errorf("%s: %w; if it has crashed, its lock expires in %s", l.repository, ErrLocked, (lockTTL - now.Sub(since)).Round(time.Second))
-		default:
-			l.remove(ctx, name)
+
+	var stale []string
+	for _, name := range slices.Sorted(maps.Keys(written)) {
+		m := lockName.FindStringSubmatch(name)
+		if m == nil || m[1] == l.id {
+			continue
+		}
+
+		_, ended := written[endMarker(m[1])]
+		if left := lockTTL - now.Sub(written[name]); left > 0 && !ended && !hasExited(m[1]) {
+			return fmt.Errorf("%s: %w; if it has crashed, its lock expires in %s", l.repository, ErrLocked, left.Round(time.Second))
+		}
+		stale = append(stale, name)
+	}
+
+	// A key that may not delete leaves files at every run, so one refusal ends the cleanup. That also
+	// keeps a marker as long as its lock files.
+	for _, name := range stale {
+		if err := l.repository.Remove(ctx, name); isReadOnly(err) {
+			break
 		}
 	}
 	return nil
 }
 
-// remove deletes a lock file. A file that stays, as with an access key that may not
-// delete, becomes stale.
+// remove deletes a lock file of this run, even after an interrupt.
 func (l *lease) remove(ctx context.Context, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
@@ -139,6 +156,12 @@ func (l *lease) remove(ctx context.Context, name string) {
 // release ends the lease. No other method may be running.
 func (l *lease) release(ctx context.Context) {
 	l.remove(ctx, l.current)
+	if l.leftover {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		l.leftover = l.repository.Write(ctx, endMarker(l.id), nil) != nil
+	}
+
 	if l.alive == nil {
 		return
 	}

@@ -30,7 +30,10 @@ func TestRestoreFailsUnlessTheDataIsUsable(t *testing.T) {
 
 	s.s3(t, "DELETE", "photos/a", "")
 	s.s3(t, "PUT", "photos?lifecycle", "<LifecycleConfiguration><Rule><Filter/><Status>Enabled</Status><Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>")
-	wantFailure(t, restore(ctx, s.Store, p, backup.RestoreOptions{}), "lifecycle")
+	restored, err := backup.Restore(ctx, p, s.Store, backup.RestoreOptions{})
+	if cmp.Or(err, restored.Ledger.Err()) != nil || !strings.Contains(fmt.Sprint(restored.Ledger), "about to expire") {
+		t.Errorf("got %v, %v, want a success that warns of the expiry", restored.Ledger, err)
+	}
 
 	s = start(t)
 	s.s3(t, "PUT", "photos", "")
