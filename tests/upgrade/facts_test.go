@@ -116,12 +116,16 @@ func (s *store) look(ctx context.Context) facts {
 		}
 		f.add(s.t, "bucket "+b.Names[0], info)
 		s.lookInto(ctx, f, b.Names[0])
+		if b.Names[0] == versionedBucket {
+			s.describeVersions(ctx, f)
+		}
 	}
 	var keys []struct{ ID string }
 	s.call(http.MethodGet, "ListKeys", nil, &keys)
 	for _, k := range keys {
-		var info any
+		var info map[string]any
 		s.call(http.MethodGet, "GetKeyInfo?showSecretKey=true&id="+k.ID, nil, &info)
+		delete(info, "lastUsed")
 		f.add(s.t, "key "+k.ID, info)
 	}
 	var tokens []map[string]any

@@ -25,8 +25,8 @@ import (
 // The commits that the tests upgrade from.
 const (
 	first = "b78d760"
-	// versioned is the first commit with bucket versioning.
-	versioned = "24bd709"
+	// previous is the newest release. tests/released.sh must build it.
+	previous = "3e6f5fd"
 )
 
 // released returns the directory with the binaries of a commit.
@@ -127,11 +127,12 @@ func replace(ctx context.Context, c *fleet.Fleet, name, bin string) error {
 	return c.AwaitHealthy(ctx, name)
 }
 
-// TestRollingUpgradeKeepsVersions upgrades a cluster with a bucket that has versions, tags and
-// legal holds. HANGAR_TEST_UPGRADE_FROM selects another starting commit by its seven-digit hash.
+// TestRollingUpgradeKeepsVersions upgrades a cluster of the previous release, with a bucket that has
+// versions, tags and legal holds. HANGAR_TEST_UPGRADE_FROM selects another starting commit
+// by its seven-digit hash.
 func TestRollingUpgradeKeepsVersions(t *testing.T) {
 	t.Parallel()
-	old, now := released(t, cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), versioned)), filepath.Dir(harness.Bin(t, "hangar"))
+	old, now := released(t, cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), previous)), filepath.Dir(harness.Bin(t, "hangar"))
 	c, err := consistency.Start(t, consistency.Shape{Meta: 3, Blocks: 3, Gateways: 2, Bin: old})
 	if err != nil {
 		t.Fatal(err)
@@ -149,13 +150,10 @@ func TestRollingUpgradeKeepsVersions(t *testing.T) {
 
 // TestRollingUpgradeDeliversEvents checks that event targets receive every write in order while all
 // processes of three zones are upgraded, including their NATS servers. HANGAR_TEST_UPGRADE_FROM
-// must name a commit that has event notifications.
+// selects another starting commit that has event notifications.
 func TestRollingUpgradeDeliversEvents(t *testing.T) {
 	t.Parallel()
-	from := os.Getenv("HANGAR_TEST_UPGRADE_FROM")
-	if from == "" {
-		t.Skip("set HANGAR_TEST_UPGRADE_FROM=3bfde18")
-	}
+	from := cmp.Or(os.Getenv("HANGAR_TEST_UPGRADE_FROM"), previous)
 	old, now, listener := released(t, from), filepath.Dir(harness.Bin(t, "hangar")), new(workload.Listener)
 	c, err := consistency.Start(t, consistency.Shape{Meta: 3, Blocks: 3, Gateways: 2, Hosts: true, Bin: old, Listener: listener})
 	if err != nil {

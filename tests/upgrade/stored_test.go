@@ -23,24 +23,31 @@ import (
 	"hangar.example/hangar.git/tests/harness"
 )
 
-const (
-	packed = "testdata/b78d760.tar.gz"
-	told   = "testdata/b78d760.json"
-)
+// fixture returns the paths of a release's packed data directory and of its API responses.
+func fixture(commit string) (packed, responses string) {
+	return "testdata/" + commit + ".tar.gz", "testdata/" + commit + ".json"
+}
 
-// The type `said` holds the first release's API responses about its stored data.
+// The type `said` holds a release's API responses about its stored data.
 type said struct {
 	Facts facts `json:"facts"`
 	// Load holds the writes that were acknowledged before the server was killed: see store.load.
 	Load map[string]int `json:"load"`
 }
 
-// TestReleasedDataOpens checks that a data directory left by a killed server of the first release
-// opens with all its data, on the first start and again on the second.
+// TestReleasedDataOpens checks that a data directory left by a killed server of the first or the
+// previous release opens with all its data, on the first start and again on the second.
 func TestReleasedDataOpens(t *testing.T) {
 	t.Parallel()
+	for _, commit := range []string{first, previous} {
+		t.Run(commit, func(t *testing.T) { openFixture(t, commit) })
+	}
+}
+
+func openFixture(t *testing.T, commit string) {
+	packed, responses := fixture(commit)
 	var want said
-	b, err := os.ReadFile(told)
+	b, err := os.ReadFile(responses)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +55,7 @@ func TestReleasedDataOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(want.Facts) < 30 || len(want.Load) < 10 {
-		t.Fatalf("%s has %d facts and a load of %d", told, len(want.Facts), len(want.Load))
+		t.Fatalf("%s has %d facts and a load of %d", responses, len(want.Facts), len(want.Load))
 	}
 	dir := filepath.Join(t.TempDir(), "data")
 	if err := unpack(packed, dir); err != nil {
@@ -107,7 +114,7 @@ func (s *store) awaitLevel(ctx context.Context, want int) {
 	}
 }
 
-// goOn completes a multipart upload that the first release began.
+// goOn completes a multipart upload that the earlier release began.
 func (s *store) goOn(ctx context.Context) {
 	s.t.Helper()
 	c, in := s.client(), &s3.ListPartsInput{Bucket: aws.String(harness.Bucket), Key: aws.String("unfinished")}
@@ -133,30 +140,32 @@ func (s *store) goOn(ctx context.Context) {
 	}
 }
 
-// TestMakeStored regenerates the testdata of TestReleasedDataOpens with the first release's
-// binary, if HANGAR_TEST_MAKE_STORED is set.
+// TestMakeStored writes the testdata of TestReleasedDataOpens with the release whose seven-digit commit
+// hash is in HANGAR_TEST_MAKE_STORED.
 func TestMakeStored(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("HANGAR_TEST_MAKE_STORED") == "" {
+	commit := os.Getenv("HANGAR_TEST_MAKE_STORED")
+	if commit == "" {
 		t.Skip("HANGAR_TEST_MAKE_STORED is not set")
 	}
+
+	packed, responses := fixture(commit)
 	ctx := harness.Context(t)
 	dir := filepath.Join(t.TempDir(), "data")
-	s3, k2v, admin := harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)
-	p := harness.Run(t, []string{
-		"HANGAR_S3_ADDR=" + s3, "HANGAR_K2V_ADDR=" + k2v, "HANGAR_ADMIN_ADDR=" + admin, "HANGAR_ADMIN_TOKEN=" + harness.AdminToken,
-		"HANGAR_DEFAULT_ACCESS_KEY=" + harness.AccessKey, "HANGAR_DEFAULT_SECRET_KEY=" + harness.SecretKey, "HANGAR_DEFAULT_BUCKET=" + harness.Bucket,
-	}, filepath.Join(released(t, first), "hangar"), "server", "--data", dir)
-	s := &store{t: t, s3: "http://" + s3, k2v: "http://" + k2v, admin: "http://" + admin}
-	p.AwaitHealthy(s.admin + "/health")
+	p := harness.StartBinary(t, filepath.Join(released(t, commit), "hangar"), dir)
+	s := &store{t: t, s3: p.S3, k2v: p.K2V, admin: p.Admin}
 	s.fill(ctx)
+	if commit != first {
+		s.fillVersions(ctx)
+	}
+
 	out := said{Facts: s.look(ctx)}
 	during, stop := context.WithCancel(ctx)
 	time.AfterFunc(time.Second/3, func() { p.Kill(); stop() }) // kills the server under load
 	out.Load = s.load(during)
 	b, err := json.MarshalIndent(out, "", " ")
 	if err == nil {
-		err = os.WriteFile(told, append(b, '\n'), 0o644)
+		err = os.WriteFile(responses, append(b, '\n'), 0o644)
 	}
 	if err = errors.Join(err, pack(dir, packed)); err != nil {
 		t.Fatal(err)
