@@ -11,11 +11,13 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"hangar.example/hangar.git/internal/require"
 )
 
 const root = "../.."
 
-var record = flag.String("record", "", "rewrite the lists in testdata from this released commit")
+var record = flag.String("record", "", "extend the lists in testdata from this released commit")
 
 // lister returns one entry for each interface of one kind in a source tree.
 type lister func(tree fs.FS) ([]string, error)
@@ -61,16 +63,24 @@ func treeAt(t *testing.T, commit string) fs.FS {
 	return tree
 }
 
+// extendList adds a release's entries to a list in testdata. The entries of earlier releases stay.
+func extendList(t *testing.T, file string, entries []string) {
+	t.Helper()
+	text := require.Value(os.ReadFile(file))(t)
+	entries = append(entries, strings.Split(strings.TrimSpace(string(text)), "\n")[1:]...)
+	slices.Sort(entries)
+
+	lines := append([]string{"# " + *record}, slices.Compact(entries)...)
+	require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+}
+
 func TestNothingIsRemoved(t *testing.T) {
 	t.Parallel()
 	for name, list := range listers {
 		t.Run(name, func(t *testing.T) {
 			file := "testdata/" + name + ".txt"
 			if *record != "" {
-				lines := append([]string{*record}, list.sorted(t, treeAt(t, *record))...)
-				if err := os.WriteFile(file, []byte("# "+strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
-					t.Fatal(err)
-				}
+				extendList(t, file, list.sorted(t, treeAt(t, *record)))
 			}
 			text, err := os.ReadFile(file)
 			if err != nil {
@@ -79,7 +89,7 @@ func TestNothingIsRemoved(t *testing.T) {
 			lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 			release := strings.TrimPrefix(lines[0], "# ")
 			for _, entry := range removed(lines[1:], list.sorted(t, os.DirFS(root))) {
-				t.Errorf("release %s has %q, which was removed or changed: restore it (docs/compatibility.md)", release, entry)
+				t.Errorf("release %s or an earlier one has %q, which was removed or changed: restore it (docs/compatibility.md)", release, entry)
 			}
 		})
 	}
@@ -97,7 +107,7 @@ func TestRemovalsAreFound(t *testing.T) {
 		"docs/config.md": "## `gateway`\n| `HANGAR_A`<br>`HANGAR_A_FILE` | `1` | x |\n" +
 			"## `meta`\n| `HANGAR_A` | `2` | x |\n",
 		"docs/metrics.md":        "| `hangar_up` | gauge | `node` `zone` | x |\n",
-		"docs/openapi.json":      `{"paths": {"/v2/GetKey": {"get": {"parameters": [{"name": "search"}]}}}}`,
+		"docs/openapi.json":      `{"components": {"schemas": {"Quota": {}}}, "paths": {"/v2/GetKey": {"get": {"parameters": [{"name": "search"}]}}}}`,
 		"shared/a/a.go":          source,
 		"shared/a/internal/b.go": "package b\nfunc Private()\n",
 	}
@@ -122,6 +132,7 @@ func TestRemovalsAreFound(t *testing.T) {
 		{"gauge", "counter", "hangar_up gauge"},
 		{" `zone`", "", "hangar_up{zone}"},
 		{`"get"`, `"post"`, "GET /v2/GetKey; GET /v2/GetKey?search"},
+		{"Quota", "Limit", "schema Quota"},
 		{"Max", "max", "shared/a Max"},
 		{"key, id string", "key string", "shared/a Get(string, string) (error)"},
 		{"*b.Base;", "", "shared/a Key.(embedded) *b.Base"},

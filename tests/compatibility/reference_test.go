@@ -78,18 +78,22 @@ func listMetrics(tree fs.FS) (entries []string, err error) {
 	return entries, err
 }
 
-// listOperations lists each operation of the Admin API, and each of its parameters. listGoNames
-// covers the JSON fields.
+// listOperations lists each operation of the Admin API, each of its parameters, and each schema,
+// after which generated clients name their types. listGoNames covers the JSON fields.
 func listOperations(tree fs.FS) (entries []string, err error) {
 	text, err := fs.ReadFile(tree, "docs/openapi.json")
 	if err != nil {
 		return nil, err
 	}
 	var document struct {
-		Paths map[string]map[string]struct{ Parameters []struct{ Name string } }
+		Paths      map[string]map[string]struct{ Parameters []struct{ Name string } }
+		Components struct{ Schemas map[string]any }
 	}
 	if err := json.Unmarshal(text, &document); err != nil {
 		return nil, fmt.Errorf("docs/openapi.json: %w", err)
+	}
+	for name := range document.Components.Schemas {
+		entries = append(entries, "schema "+name)
 	}
 	for path, methods := range document.Paths {
 		for method, operation := range methods {

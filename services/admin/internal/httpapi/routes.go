@@ -191,6 +191,7 @@ func Document() ([]byte, error) {
 		Description: "Compatible with version 2 of Garage's Admin API; docs/admin-api.md names the differences.",
 		Operations:  all,
 		Problem:     reflect.TypeFor[adminv2.ErrorBody](),
+		Names:       map[reflect.Type]string{reflect.TypeFor[adminv2.PermissionBatch](): "PermissionChange"},
 		Schemas: map[reflect.Type]*jsonschema.Schema{
 			reflect.TypeFor[object.BucketID]():        id,
 			reflect.TypeFor[object.NodeID]():          id,

@@ -22,6 +22,9 @@ type API struct {
 	Operations                  []Operation
 	// Schemas are those of types that write themselves as JSON.
 	Schemas map[reflect.Type]*jsonschema.Schema
+	// Names gives types the schema name that they had in an earlier release. Their Go name stays in
+	// the document as a second schema.
+	Names map[reflect.Type]string
 	// Problem is the body of answers that are errors.
 	Problem reflect.Type
 }
@@ -124,6 +127,10 @@ func (a API) collect() *types {
 				name = strings.ToUpper(from[:1]) + from[1:] + name
 			}
 			t.named[name] = s
+			if released := a.Names[s]; released != "" {
+				name = released
+				t.named[name] = s
+			}
 			t.refs[s] = &jsonschema.Schema{Ref: "#/components/schemas/" + name}
 		}
 	}
