@@ -123,9 +123,8 @@ func (s *store) look(ctx context.Context) facts {
 	var keys []struct{ ID string }
 	s.call(http.MethodGet, "ListKeys", nil, &keys)
 	for _, k := range keys {
-		var info map[string]any
+		var info any
 		s.call(http.MethodGet, "GetKeyInfo?showSecretKey=true&id="+k.ID, nil, &info)
-		delete(info, "lastUsed")
 		f.add(s.t, "key "+k.ID, info)
 	}
 	var tokens []map[string]any

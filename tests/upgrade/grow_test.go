@@ -15,8 +15,9 @@ import (
 // replication factor to 2, and removes the nodes again. All data must be intact after each change.
 func TestReleasedDataCanBeReplicated(t *testing.T) {
 	t.Parallel()
+	packed, responses := fixture(first)
 	var want said
-	b, err := os.ReadFile(told)
+	b, err := os.ReadFile(responses)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,16 +38,23 @@ type job struct {
 	server, other *harness.Server
 }
 
+// startRelease is harness.StartOn with the given binary.
+func startRelease(t *testing.T, binary, dir string, env ...string) *harness.Server {
+	t.Helper()
+	s := harness.NewServer(t, dir, slices.Concat(harness.DefaultKeyEnv(), []string{"HANGAR_ADMIN_TOKEN=" + harness.AdminToken}, env)...)
+	s.Binary = binary
+	s.Restart()
+	s.Process.AwaitReady() // release 1.0 is healthy before its commands can find it
+	return s
+}
+
 // runJob runs a script with the binary before, and from the line upgrade on with the binary after.
 func runJob(t *testing.T, script, before, after string) (results []result) {
 	j := &job{t: t, dir: t.TempDir()}
-	j.server = harness.StartBinary(t, before, t.TempDir())
+	j.server = startRelease(t, before, t.TempDir())
 	j.other = j.server
 
 	for line := range strings.SplitSeq(script, "\n") {
-		// Release 1.0 is healthy before its commands can find it.
-		require.Until(t, "the startup message", func() bool { return strings.Contains(j.server.Output(), "Ctrl-C") })
-
 		var r result
 		switch command := strings.TrimLeft(line, "!~ "); {
 		case strings.HasPrefix(line, "#"):
@@ -57,9 +65,10 @@ func runJob(t *testing.T, script, before, after string) (results []result) {
 			j.server.Stop()
 			j.server.Binary = after
 			j.server.Restart()
+			j.server.Process.AwaitReady()
 		case line == "new-store":
 			j.other = j.server
-			j.server = harness.StartBinary(t, j.other.Binary, t.TempDir(), "HANGAR_DEFAULT_BUCKET=")
+			j.server = startRelease(t, j.other.Binary, t.TempDir(), "HANGAR_DEFAULT_BUCKET=")
 		case strings.HasPrefix(command, "s3 "):
 			words := append(strings.SplitN(command, " ", 5), "")
 			r = j.request(words[1], words[2], words[3], words[4])

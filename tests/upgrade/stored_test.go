@@ -152,7 +152,7 @@ func TestMakeStored(t *testing.T) {
 	packed, responses := fixture(commit)
 	ctx := harness.Context(t)
 	dir := filepath.Join(t.TempDir(), "data")
-	p := harness.StartBinary(t, filepath.Join(released(t, commit), "hangar"), dir)
+	p := startRelease(t, filepath.Join(released(t, commit), "hangar"), dir)
 	s := &store{t: t, s3: p.S3, k2v: p.K2V, admin: p.Admin}
 	s.fill(ctx)
 	if commit != first {
