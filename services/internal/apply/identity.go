@@ -116,7 +116,7 @@ func (id *identity) findEarlierVersions(dir string, owners map[string]bool) {
 		temporary := temporaryName.MatchString(base) && temporaryName.MatchString(other) ||
 			base == other && temporaryName.MatchString(filepath.Base(dir))
 		variable := base != other && variableName.MatchString(base) && variableName.MatchString(other)
-		deleted := wasDeletedFrom(dir, owner)
+		deleted := base != applyfile.Stdin && wasDeletedFrom(dir, owner)
 
 		switch {
 		case overlaps && temporary:
