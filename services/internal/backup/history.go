@@ -10,6 +10,7 @@ import (
 
 	"hangar.example/hangar.git/internal/ledger"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
+	"hangar.example/hangar.git/shared/domain/object"
 )
 
 // history holds the indexes of a repository, without their control state.
@@ -25,6 +26,8 @@ type index struct {
 	*Backup
 	file string
 	rows []unique.Handle[string] // most row files belong to many backups
+	// buckets is filled only for the backups of releases up to 1.0.
+	buckets []object.BucketID
 	// err is why the index cannot be read. Only Number is valid then.
 	err error
 	// spare means that the file is damaged, and the checkpoint's copy is used.
@@ -34,6 +37,9 @@ type index struct {
 func newIndex(file string, b *Backup) *index {
 	x := &index{Backup: b.Summary(), file: file}
 	for _, c := range b.Buckets {
+		if x.legacy() {
+			x.buckets = append(x.buckets, c.Bucket)
+		}
 		for _, name := range c.Rows {
 			x.rows = append(x.rows, unique.Make(name))
 		}
@@ -42,6 +48,9 @@ func newIndex(file string, b *Backup) *index {
 }
 
 func (x *index) String() string { return fmt.Sprint("backup ", x.Number) }
+
+// legacy reports whether release 1.0 or an earlier one wrote the index.
+func (x *index) legacy() bool { return x.Level == 0 }
 
 // regular reports whether the index is readable, and its store was not being restored.
 func (x *index) regular() bool { return x.err == nil && len(x.Restoring) == 0 }
@@ -109,6 +118,28 @@ func (h *history) predecessor(store adminapi.ControlRecords) *index {
 		}
 	}
 	return nil
+}
+
+// legacyPredecessor is predecessor for a store that release 1.0 restored, which left no record. Bucket
+// ids are random, so a common one proves a restore, but not that it was complete: see endsLegacyStore.
+func (h *history) legacyPredecessor(buckets []object.BucketID) *index {
+	inStore := map[object.BucketID]bool{}
+	for _, id := range buckets {
+		inStore[id] = true
+	}
+
+	for _, x := range lineageHeads(h.backups) {
+		if slices.ContainsFunc(x.buckets, func(id object.BucketID) bool { return inStore[id] }) {
+			return x
+		}
+	}
+	return nil
+}
+
+// endsLegacyStore reports whether x is the last backup of a release up to 1.0, and another cluster made
+// the next one. Such a backup may have data that was never restored, and does not expire.
+func (x *index) endsLegacyStore(next *index) bool {
+	return x.legacy() && !next.legacy() && x.Cluster != next.Cluster
 }
 
 // choose returns the backup to restore into the given cluster, and records the newer backups that it

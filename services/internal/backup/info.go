@@ -68,13 +68,12 @@ func (s *session) requireFormat(ctx context.Context, format int) error {
 
 // indexFileFor chooses the name of a new index, so that no earlier release misreads the backup.
 func (s *session) indexFileFor(ctx context.Context, b *Backup) (string, error) {
-	fromEarlierRelease := func(x *index) bool { return x.Level == 0 }
 	switch {
 	case len(b.Restoring) > 0:
 		return hiddenBackupFile(b.Number), nil
 	case b.Versions == 0:
 		return backupFile(b.Number), nil
-	case s.format == formatCurrent && slices.ContainsFunc(s.backups, fromEarlierRelease):
+	case s.format == formatCurrent && slices.ContainsFunc(s.backups, (*index).legacy):
 		// Release 0.3 would restore each version as an object. A higher format would prevent that, but
 		// would also lock the release out of its own backups.
 		return hiddenBackupFile(b.Number), nil

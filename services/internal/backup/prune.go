@@ -78,7 +78,7 @@ func (s *session) expired(lineage int, keep time.Duration, confirmed time.Time) 
 	}
 	newest := 0
 	for _, i := range expiredBackups(began, keep, confirmed) {
-		if regular[i] != lastComplete {
+		if regular[i] != lastComplete && !regular[i].endsLegacyStore(regular[i+1]) {
 			drop, newest = append(drop, regular[i]), max(newest, regular[i].Number)
 		}
 	}
@@ -164,6 +164,7 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 		}
 		return nil
 	}
+	due := thorough || len(drop) > 0
 	live := slices.Sorted(slices.Values(s.rowFiles()))
 	if err := s.repository.List(ctx, rowsFolder, func(f File) {
 		_, referenced := slices.BinarySearch(live, f.Name)
@@ -177,7 +178,7 @@ func (s *session) prune(ctx context.Context, drop []*index, thorough bool) error
 	if certain, err := s.markNeeded(ctx, live); err != nil || !certain {
 		return err
 	}
-	return s.sweep(ctx)
+	return s.sweep(ctx, due)
 }
 
 // markNeeded marks the files that the given row files refer to. The marks are uncertain if a row file or
@@ -202,8 +203,8 @@ func (s *session) markNeeded(ctx context.Context, rowFiles []string) (certain bo
 }
 
 // sweep deletes the files that are not marked as needed. Row files go last, so that the next run
-// notices an interrupted sweep.
-func (s *session) sweep(ctx context.Context) error {
+// notices an interrupted sweep. Unless pruning is due, a key that may not delete is no failure.
+func (s *session) sweep(ctx context.Context, due bool) error {
 	var unused []string
 	if err := s.listData(ctx, func(name string) {
 		if !s.files.is(name, needed) {
@@ -212,9 +213,27 @@ func (s *session) sweep(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	return forEach(ctx, parallelBlocks, unused, func(ctx context.Context, name string) error {
-		return s.recordDeletion(fileFreed, s.remove(ctx, name))
+
+	err := forEach(ctx, parallelBlocks, unused, func(ctx context.Context, name string) error {
+		err := s.remove(ctx, name)
+		if !due && isReadOnly(err) {
+			return err
+		}
+		return s.recordDeletion(fileFreed, err)
 	})
+	if due {
+		return err
+	}
+	return s.ifPermitted("deleting unused files", err)
+}
+
+// ifPermitted returns the error of an optional step, unless the repository does not permit the step.
+func (s *session) ifPermitted(step string, err error) error {
+	if !isReadOnly(err) {
+		return err
+	}
+	s.log.Record(notPermitted, failure(step, err))
+	return nil
 }
 
 // recordDeletion enters the result of deleting a file into the ledger, and returns the errors that

@@ -69,3 +69,20 @@ func TestBackupsAgeOnlyByTheConfirmedTime(t *testing.T) {
 		}
 	}
 }
+
+func TestLastBackupOfALegacyStoreDoesNotExpire(t *testing.T) {
+	t.Parallel()
+	s := &session{history: &history{}}
+	for i := range 7 {
+		b := &Backup{Number: i + 1, Cluster: "lost", Began: time.Now().Add(time.Duration(i-7) * day)}
+		if i >= 2 {
+			b.Cluster, b.Level = "restored", 1
+		}
+		s.backups = append(s.backups, newIndex("", b))
+	}
+
+	want := []*index{s.backups[3], s.backups[2], s.backups[0]}
+	if got := s.expired(0, time.Hour, time.Now()); !slices.Equal(got, want) {
+		t.Errorf("expired: %v, want %v", got, want)
+	}
+}

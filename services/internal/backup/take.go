@@ -181,7 +181,16 @@ func (t *backupRun) newBackup(ctx context.Context) (*Backup, error) {
 			return nil, err
 		}
 	}
-	switch last, others := t.predecessor(store), lineageHeads(t.backups); {
+
+	last := t.predecessor(store)
+	if last == nil && !t.options.New {
+		last = t.legacyPredecessor(t.names.ids)
+	}
+	if last != nil && last.legacy() && last.Cluster != store.Cluster {
+		t.log.Record(inherited, ledger.Item{Name: last.String(), Detail: fmt.Sprint("once you know that all its data was restored, delete it with --forget ", last.Number)})
+	}
+
+	switch others := lineageHeads(t.backups); {
 	case last != nil:
 		b.Lineage, t.mayBeEmpty = last.Lineage, len(last.rows) == 0
 	case len(others) > 0 && !t.options.New:
@@ -204,8 +213,8 @@ func (b *Backup) noteRestores(r *adminapi.Restores) {
 	}
 }
 
-// refuseOwnBucket fails if the repository is inside the store. A store has many addresses, so the
-// proof is that the store contains this run's lock file.
+// refuseOwnBucket fails if a new repository is inside the store, and warns of an existing one.
+// A store has many addresses, so the proof is that the store contains this run's lock file.
 func (t *backupRun) refuseOwnBucket(ctx context.Context) error {
 	raw, _ := unwrap(t.repository)
 	b, ok := raw.(*bucket)
@@ -223,10 +232,16 @@ func (t *backupRun) refuseOwnBucket(ctx context.Context) error {
 		locks = append(locks, adminapi.RowName{Table: uint8(metaapi.Objects), Bucket: id, Key: []byte(b.prefix + t.lease.current)})
 	}
 	rows, err := t.from.rows(ctx, locks)
-	if cmp.Or(rows...) != nil {
-		return fmt.Errorf("%s is in this store itself, and would be lost with it: set AWS_ENDPOINT_URL and the credentials to those of another S3 server", b)
+	if cmp.Or(rows...) == nil {
+		return err
 	}
-	return err
+
+	const advice = "set AWS_ENDPOINT_URL and the credentials to those of another S3 server"
+	if len(t.backups) == 0 {
+		return fmt.Errorf("%s is in this store itself, and would be lost with it: %s", b, advice)
+	}
+	t.log.Record(insideStore, ledger.Item{Name: b.String(), Detail: advice})
+	return nil
 }
 
 // take copies the store's data, and then writes the index.
@@ -344,5 +359,9 @@ func (t *backupRun) upkeep(ctx context.Context, b *Backup, check bool) error {
 	if t.log.Report().Of(fileDamaged).Count == damaged { // later damage may concern the new backup
 		next.Files, _ = t.files.digest()
 	}
-	return cmp.Or(t.saveDamage(ctx), writeLines(ctx, t.session, checkpointFile, next), t.repository.Sync(ctx))
+
+	saved := t.saveDamage(ctx)
+	// Some providers need the permission to delete for an overwrite. An old checkpoint only costs time.
+	replaced := t.ifPermitted("replacing "+checkpointFile, writeLines(ctx, t.session, checkpointFile, next))
+	return cmp.Or(saved, replaced, t.repository.Sync(ctx))
 }
