@@ -34,11 +34,13 @@ func (c commands) MinIO(ctx context.Context, args []string) error {
 		return err
 	}
 	for {
-		var cfg Config
-		if err := config.Parse(&cfg, start.Environ, takeover.Variable); err != nil {
-			return start.Explain(err)
+		cfg, err := parseMinIO(start)
+		if err != nil {
+			return err
 		}
-		cfg.Version, cfg.Out, cfg.Owned, cfg.Notices = c.version, os.Stdout, true, slices.Clone(start.Notices)
+		cfg.Version = c.version
+		cfg.Out = os.Stdout
+		cfg.Owned = true
 		job, err := cfg.onDrives(start)
 		if err != nil {
 			return err
@@ -75,10 +77,14 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 	if len(start.Drives) == 1 {
 		if plain, err := takeover.IsPlainStore(start.Drives[0]); plain || err != nil {
 			c.Dir, c.Notices = start.Drives[0], append(c.Notices, takeover.ForeignFiles(start.Drives))
-			return nil, err
+			if err != nil {
+				return nil, err
+			}
+			return nil, c.applyStoredSettings(start, &takeover.Volume{Settings: settings, Store: c.Dir}, nil)
 		}
 	}
-	v := takeover.Volume{Drives: disks.Readable(start.Drives), Reserve: c.Blocks.ReserveMiB << 20, MasterKey: start.MasterKey, Settings: settings}
+	v := takeover.Volume{Drives: disks.Readable(start.Drives), Reserve: c.Blocks.ReserveMiB << 20,
+		MasterKey: start.MasterKey, RootUser: c.AccessKey, RootPassword: c.SecretKey, Settings: settings}
 	if !slices.ContainsFunc(takeover.Folders(v.Drives), disks.IsMember) {
 		v.Drives = start.Drives // only a store with redundancy starts without a failed drive
 	}
@@ -96,6 +102,9 @@ func (c *Config) onDrives(start *minio.Start) (*takeover.Job, error) {
 		err = create()
 	}
 	if err != nil {
+		return nil, err
+	}
+	if err := c.applyStoredSettings(start, &v, job); err != nil {
 		return nil, err
 	}
 	c.volume, c.takeoverDir = usable[0], v.Store

@@ -98,6 +98,10 @@ type Config struct {
 	// takeoverDir holds the state of a takeover, and dataLink is HANGAR_DATA_LINK.
 	takeoverDir string `env:"-"`
 	dataLink    string `env:"-"`
+	// disabledRoot, unless empty, is the id of a disabled root user. AccessKey is then localRoot.
+	disabledRoot string `env:"-"`
+	// minioProblems describe the settings of MinIO that are not in effect.
+	minioProblems []string `env:"-"`
 	// origin, unless empty, is the store of hangar minio server that moves to Disks.
 	origin string `env:"-"`
 	// disks is nil for a server with one data directory.
@@ -379,7 +383,7 @@ func (s *server) remember(before datadir.Access, made admin.Bootstrapped) (datad
 		a.Bucket = ""
 	}
 	if s.c.Owned {
-		a.Owners = ownerField(s.c.AccessKey) // the others have ended
+		a.Owners = s.c.owners() // the others have ended
 		a.Certificate = s.c.Admin.TLSCert
 	}
 	if made.Key != nil {

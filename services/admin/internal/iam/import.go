@@ -231,7 +231,9 @@ func (m *userImport) importAccount(ctx context.Context, v *control.View, in admi
 		if at < 0 {
 			return true, m.accountAsUser(ctx, in)
 		}
-		in.Parent = keys[at].ID
+		if same := v.Key(m.root); same == nil || !same.IsOwner() { // a disabled root user is one of two owners
+			in.Parent = keys[at].ID
+		}
 	} else if !m.present[importItem{itemUser, in.Parent}] {
 		return false, fault.New(fault.NotFound, "its user %s was not imported. If that is MinIO's root user, set MINIO_ROOT_USER", in.Parent)
 	}

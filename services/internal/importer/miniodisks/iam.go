@@ -27,16 +27,40 @@ func (d *Disks) IAM(rootCredentials string) (map[string][]byte, error) {
 		if strings.HasPrefix(name, "sts/") || o.Versions[0].Marker {
 			continue
 		}
-		text, err := d.file(o.Key)
-		if err == nil && !utf8.Valid(text) {
-			text, err = d.decryptConfig(o.Key, text, rootCredentials)
-		}
+		text, err := d.configFile(o.Key, rootCredentials)
 		if err != nil {
-			return nil, fmt.Errorf("%s/%s: %w", system, o.Key, err)
+			return nil, err
 		}
 		all[name] = text
 	}
 	return all, nil
+}
+
+// Config reads the JSON document with the settings of `mc admin config`, or returns nil if there is
+// none. For rootCredentials, see IAM.
+func (d *Disks) Config(rootCredentials string) ([]byte, error) {
+	const name = "config/config.json"
+	for o, err := range d.Walk(system, name, "") {
+		if err != nil {
+			return nil, err
+		}
+		if o.Key == name {
+			return d.configFile(name, rootCredentials)
+		}
+	}
+	return nil, nil
+}
+
+// configFile reads a file in MinIO's system folder, and decrypts it if necessary.
+func (d *Disks) configFile(name, rootCredentials string) ([]byte, error) {
+	text, err := d.file(name)
+	if err == nil && !utf8.Valid(text) {
+		text, err = d.decryptConfig(name, text, rootCredentials)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s/%s: %w", system, name, err)
+	}
+	return text, nil
 }
 
 // decryptConfig decrypts a configuration file. A file that is encrypted with a KMS begins with the

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"hangar.example/hangar.git/services/internal/minioconfig"
 )
 
 // Hangar's variables for the targets of event notifications and of the audit log.
@@ -41,10 +43,6 @@ func (v variables) get(word string) string {
 	return v.r.vars[name]
 }
 
-func isOn(value string) bool {
-	return slices.Contains([]string{"on", "true", "1"}, strings.ToLower(value))
-}
-
 // need returns an error for the first of the given variables that is not set.
 func (v variables) need(words ...string) error {
 	for _, word := range words {
@@ -65,7 +63,7 @@ func (v variables) account(user, password string) *url.Userinfo {
 
 // onOff returns a boolean variable as "on" or "off".
 func (v variables) onOff(word string) string {
-	if isOn(v.get(word)) {
+	if minioconfig.IsOn(v.get(word)) {
 		return "on"
 	}
 	return "off"
@@ -75,7 +73,7 @@ func (v variables) onOff(word string) string {
 // arguments name the environment variables for the certificate and its key.
 func (v variables) tlsOptions(cert, key string) []string {
 	options := []string{"cert", v.get(cert), "key", v.get(key)}
-	if isOn(v.get("TLS_SKIP_VERIFY")) {
+	if minioconfig.IsOn(v.get("TLS_SKIP_VERIFY")) {
 		options = append(options, "verify", "off")
 	}
 	return options
@@ -106,7 +104,7 @@ func (r *reader) eventTargets() error {
 	for _, kind := range targetKinds {
 		for _, variable := range slices.Sorted(maps.Keys(r.vars)) {
 			suffix, ok := strings.CutPrefix(variable, kind.prefix+"ENABLE")
-			if !ok || suffix != "" && suffix[0] != '_' || !isOn(r.vars[variable]) {
+			if !ok || suffix != "" && suffix[0] != '_' || !minioconfig.IsOn(r.vars[variable]) {
 				continue
 			}
 			v := variables{r, kind.prefix, suffix}
@@ -154,10 +152,10 @@ func webhook(v variables, pairs ...string) (string, error) {
 func natsTarget(v variables) (string, error) {
 	u := &url.URL{Scheme: "nats", Host: v.get("ADDRESS"), Path: "/" + v.get("SUBJECT"), User: v.account("USERNAME", "PASSWORD")}
 	var pairs []string
-	if isOn(v.get("JETSTREAM")) {
+	if minioconfig.IsOn(v.get("JETSTREAM")) {
 		pairs = append(pairs, "jetstream", "on")
 	}
-	if isOn(v.get("TLS")) {
+	if minioconfig.IsOn(v.get("TLS")) {
 		u.Scheme, pairs = "tls", slices.Concat(pairs, []string{"ca", v.get("CERT_AUTHORITY")}, v.tlsOptions("CLIENT_CERT", "CLIENT_KEY"))
 	}
 	u.RawQuery = options(pairs...)
@@ -171,11 +169,11 @@ func kafkaTarget(v variables) (string, error) {
 	for _, b := range brokers[1:] {
 		pairs = append(pairs, "broker", b)
 	}
-	if isOn(v.get("SASL")) {
+	if minioconfig.IsOn(v.get("SASL")) {
 		u.User = v.account("SASL_USERNAME", "SASL_PASSWORD")
 		pairs = append(pairs, "sasl", map[string]string{"sha256": "scram-sha-256", "sha512": "scram-sha-512"}[v.get("SASL_MECHANISM")])
 	}
-	if isOn(v.get("TLS")) {
+	if minioconfig.IsOn(v.get("TLS")) {
 		u.Scheme, pairs = "kafkas", append(pairs, v.tlsOptions("CLIENT_TLS_CERT", "CLIENT_TLS_KEY")...)
 	}
 	v.get("VERSION") // accepted and ignored: the client negotiates the version

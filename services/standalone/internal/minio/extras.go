@@ -8,11 +8,10 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/internal/importer/miniodisks"
+	"hangar.example/hangar.git/services/internal/minioconfig"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/sealkey"
 )
-
-var masterKeySetting = Setting{Names: []string{"MINIO_KMS_SECRET_KEY"}, Secret: true}
 
 // MasterKey returns MINIO_KMS_SECRET_KEY as the server would read it, or "" if it is not set.
 func MasterKey(environ []string) (string, error) {
@@ -26,19 +25,18 @@ func MasterKey(environ []string) (string, error) {
 // masterKey derives Hangar's root key from MinIO's master key, unless a Hangar root key is
 // configured. The derivation must never change, because existing data is encrypted with the result.
 func (r *reader) masterKey() (err error) {
-	name := masterKeySetting.Names[0]
-	r.understood[name], r.understood[name+"_FILE"] = true, true
+	const name = "MINIO_KMS_SECRET_KEY"
 	if r.vars[name] == "" {
 		delete(r.vars, name) // Compose files pass unset variables as empty ones
 	}
-	if r.MasterKey, _, err = r.lookup(&masterKeySetting); err != nil || r.MasterKey == "" {
+	if r.MasterKey, _, err = r.lookup(minioconfig.Find(name)); err != nil || r.MasterKey == "" {
 		return err
 	}
 	if _, err := miniodisks.ParseKey(r.MasterKey); err != nil {
 		return err
 	}
 	keyName, encoded, _ := strings.Cut(r.MasterKey, ":")
-	r.KeyName, r.understood["MINIO_KMS_AUTO_ENCRYPTION"] = keyName, true
+	r.KeyName = keyName
 	if r.isSet("HANGAR_SEAL_KEY") {
 		return nil
 	}
@@ -70,7 +68,6 @@ var anonymousActions = map[string][2]string{
 
 func (r *reader) defaultBuckets() error {
 	const name = "MINIO_DEFAULT_BUCKETS"
-	r.understood[name] = true
 	for _, entry := range strings.FieldsFunc(r.vars[name], func(c rune) bool { return strings.ContainsRune(",; ", c) }) {
 		bucket, access, _ := strings.Cut(entry, ":")
 		if err := catalog.ValidBucketName(bucket); err != nil {

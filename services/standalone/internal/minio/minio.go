@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/internal/importer/diskstore"
+	"hangar.example/hangar.git/services/internal/minioconfig"
 )
 
 // ErrHelp is returned for a command line that asks for help.
@@ -36,7 +37,13 @@ type Start struct {
 	Environ []string
 	// Notices are one-line messages for the operator.
 	Notices []string
+	// Unsupported lists the settings in use that Hangar does not keep.
+	Unsupported []Unsupported
+	// RootDisabled is true if MinIO would refuse the root user and its service accounts.
+	RootDisabled bool
 
+	// args and given are the arguments of Read.
+	args, given []string
 	// origins maps each of Hangar's variables to the MinIO flag or variable that it came from.
 	origins map[string]string
 }
@@ -46,12 +53,14 @@ type reader struct {
 	Start
 	vars  map[string]string
 	flags map[string]string
-	// understood holds the recognized variables that are not in Settings.
+	// understood holds the recognized variables of targets and providers.
 	understood map[string]bool
+	// inherited holds the variables that come from stored settings.
+	inherited map[string]bool
 }
 
 func newReader(environ []string) (*reader, error) {
-	r := &reader{Start: Start{Environ: slices.Clone(environ), origins: map[string]string{}}, vars: map[string]string{}, flags: map[string]string{}, understood: map[string]bool{}}
+	r := &reader{Start: Start{Environ: slices.Clone(environ), origins: map[string]string{}}, vars: map[string]string{}, flags: map[string]string{}, understood: map[string]bool{}, inherited: map[string]bool{}}
 	for _, e := range environ {
 		if name, value, _ := strings.Cut(e, "="); !injected.MatchString(e) {
 			r.vars[name] = value
@@ -62,17 +71,28 @@ func newReader(environ []string) (*reader, error) {
 
 // Read translates the arguments that follow `minio`, and the environment. Each error is one line
 // with advice for the operator.
-func Read(args, environ []string) (*Start, error) {
+func Read(args, environ []string) (*Start, error) { return read(args, environ, Stored{}) }
+
+// With returns the configuration that results if MinIO's stored settings are added. As in MinIO,
+// variables take precedence.
+func (s *Start) With(stored Stored) (*Start, error) { return read(s.args, s.given, stored) }
+
+func read(args, environ []string, stored Stored) (*Start, error) {
 	r, err := newReader(environ)
 	if err != nil {
 		return nil, err
 	}
+	r.args = args
+	r.given = environ
+	r.inherit(stored)
+	r.RootDisabled = cmp.Or(r.vars[minioconfig.RootAccess], "on") != "on"
+
 	dirs, err := r.arguments(args)
 	if err != nil {
 		return nil, err
 	}
 	if len(dirs) == 0 {
-		dirs = strings.Fields(r.vars["MINIO_VOLUMES"])
+		dirs = strings.Fields(cmp.Or(r.vars["MINIO_VOLUMES"], r.vars["MINIO_ARGS"], r.vars["MINIO_ENDPOINTS"]))
 	}
 	if r.Drives, err = localDrives(dirs); err != nil {
 		return nil, err
@@ -80,7 +100,7 @@ func Read(args, environ []string) (*Start, error) {
 	if err := r.credentials(); err != nil {
 		return nil, err
 	}
-	for _, s := range Settings {
+	for _, s := range minioconfig.Table {
 		if err := r.translate(&s); err != nil {
 			return nil, err
 		}
@@ -89,7 +109,8 @@ func Read(args, environ []string) (*Start, error) {
 	if err := cmp.Or(r.masterKey(), r.defaultBuckets(), r.eventTargets()); err != nil {
 		return nil, err
 	}
-	r.addNotices()
+	r.report()
+	r.noteLaxDefaults()
 	return &r.Start, nil
 }
 
@@ -97,11 +118,14 @@ func Read(args, environ []string) (*Start, error) {
 func (r *reader) arguments(args []string) (dirs []string, err error) {
 	f := flag.NewFlagSet("minio", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	for _, name := range []string{"address", "console-address", "certs-dir", "S", "config-dir", "C", "config", "ftp", "sftp", "listeners", "interface",
-		"read-header-timeout", "idle-timeout", "shutdown-timeout", "dns-cache-ttl", "max-idle-conns-per-host", "conn-read-deadline", "conn-write-deadline", "conn-user-timeout", "memlimit"} {
-		f.Func(name, "", func(v string) error { r.flags[name] = v; return nil })
+	for _, s := range minioconfig.Table {
+		for _, name := range s.Flags {
+			if f.Lookup(name) == nil {
+				f.Func(name, "", func(v string) error { r.flags[name] = v; return nil })
+			}
+		}
 	}
-	for _, name := range []string{"quiet", "q", "anonymous", "json", "compat", "no-compat", "strict-s3-compat"} {
+	for _, name := range []string{"quiet", "q", "anonymous", "json", "compat", "no-compat", "strict-s3-compat", "log-compress"} {
 		f.Bool(name, false, "") // accepted and ignored
 	}
 	var words []string
@@ -150,8 +174,9 @@ func localDrives(args []string) (drives []string, err error) {
 // credentials are public, and must not silently replace a value that is missing by mistake.
 func (r *reader) credentials() (err error) {
 	var by [2]string
+	names := []string{"MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"}
 	for i := range by {
-		s := &Settings[i]
+		s := minioconfig.Find(names[i])
 		if r.isSet(s.Becomes) {
 			by[i] = s.Becomes
 		} else if _, by[i], err = r.lookup(s); err != nil {
@@ -160,11 +185,11 @@ func (r *reader) credentials() (err error) {
 	}
 	for i, name := range by {
 		if other := by[1-i]; name == "" && other != "" {
-			return fmt.Errorf("%s is set without %s: set both", other, Settings[i].Names[0])
+			return fmt.Errorf("%s is set without %s: set both", other, names[i])
 		}
 	}
-	if by[0] == "" {
-		r.Notices = append(r.Notices, fmt.Sprintf("User and password are %s, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.", defaultCredential))
+	if by[0] == "" && !r.RootDisabled {
+		r.Notices = append(r.Notices, fmt.Sprintf("User and password are %s, the well-known default. Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.", minioconfig.DefaultCredential))
 	}
 	return nil
 }
@@ -178,11 +203,13 @@ func (r *reader) isSet(name string) bool {
 
 // lookup returns the value of a setting, and the name of the flag or variable that it came from.
 // The returned name is empty if the setting is not set.
-func (r *reader) lookup(s *Setting) (value, name string, err error) {
-	if v, ok := r.flags[s.Flag]; ok && s.Flag != "" {
-		return v, "--" + s.Flag, nil
+func (r *reader) lookup(s *minioconfig.Setting) (value, name string, err error) {
+	for _, name := range s.Flags {
+		if v, ok := r.flags[name]; ok {
+			return v, "--" + name, nil
+		}
 	}
-	for _, name := range s.Names {
+	for _, name := range s.Variables() {
 		switch v, ok := r.vars[name]; {
 		case v != "":
 			return v, name, nil
@@ -216,8 +243,8 @@ func secretFile(name string) string {
 }
 
 // translate sets Hangar's variable for a MinIO setting, unless the variable is already set.
-func (r *reader) translate(s *Setting) error {
-	if r.isSet(s.Becomes) {
+func (r *reader) translate(s *minioconfig.Setting) error {
+	if s.Becomes == "" || r.isSet(s.Becomes) {
 		return nil
 	}
 	value, name, err := r.lookup(s)
@@ -227,8 +254,8 @@ func (r *reader) translate(s *Setting) error {
 	if name == "" {
 		value = s.Default
 	}
-	if s.translate != nil {
-		value = s.translate(value)
+	if s.Convert != nil {
+		value = s.Convert(value)
 	}
 	r.origins[s.Becomes] = name
 	r.Environ = append(r.Environ, s.Becomes+"="+value)
@@ -277,29 +304,8 @@ func (s *Start) Explain(err error) error {
 // injected matches the variables that Kubernetes and Docker inject for a service called minio.
 var injected = regexp.MustCompile(`^MINIO(_[A-Z0-9_]+)?_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_[0-9]+_(TCP|UDP)(_[A-Z]+)?)=|^MINIO(_[A-Z0-9_]+)?_PORT=[a-z]+://`)
 
-// addNotices lists the ignored settings, and explains how to turn off MinIO's permissive defaults.
-func (r *reader) addNotices() {
-	known := []string{"MINIO_VOLUMES", "MINIO_CONFIG_ENV_FILE"}
-	for _, s := range Settings {
-		for _, name := range s.Names {
-			known = append(known, name, name+"_FILE")
-		}
-	}
-	var ignored []string
-	for name, value := range r.vars {
-		if strings.HasPrefix(name, "MINIO_") && value != "" && !slices.Contains(known, name) && !r.understood[name] {
-			ignored = append(ignored, name)
-		}
-	}
-	for name := range r.flags {
-		if !slices.Contains([]string{"address", "console-address", "certs-dir", "S"}, name) {
-			ignored = append(ignored, "--"+name)
-		}
-	}
-	if len(ignored) > 0 {
-		slices.Sort(ignored)
-		r.Notices = append(r.Notices, "Ignored by Hangar: "+strings.Join(ignored, ", "))
-	}
+// noteLaxDefaults explains how to turn off MinIO's permissive defaults.
+func (r *reader) noteLaxDefaults() {
 	var strict []string
 	for _, s := range []struct{ name, lax, strict string }{{"HANGAR_S3_CORS_ORIGINS", "*", ""}, {"HANGAR_S3_IGNORE_ACLS", "true", "false"}} {
 		if slices.Contains(r.Environ, s.name+"="+s.lax) {

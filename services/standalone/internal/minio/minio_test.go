@@ -2,45 +2,16 @@ package minio
 
 import (
 	"errors"
-	"flag"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"hangar.example/hangar.git/services/internal/minioconfig"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/operations/minio-server.md instead of comparing it")
-
-// TestSettingsTableMatchesTheManual checks that the table in docs/operations/minio-server.md matches the code.
-func TestSettingsTableMatchesTheManual(t *testing.T) {
-	const path, begin, end = "../../../../docs/operations/minio-server.md", "<!-- settings -->\n", "<!-- end -->\n"
-	have, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, found := strings.Cut(string(have), begin)
-	_, after, ended := strings.Cut(rest, end)
-	if !found || !ended {
-		t.Fatalf("%s has no place for the table", path)
-	}
-	var want strings.Builder
-	want.WriteString(before + begin)
-	if err := markdown(&want); err != nil {
-		t.Fatal(err)
-	}
-	want.WriteString(end + after)
-	switch {
-	case *update:
-		if err := os.WriteFile(path, []byte(want.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	case want.String() != string(have):
-		t.Error("docs/operations/minio-server.md does not match the code: run go test ./services/standalone/internal/minio -run Table -update")
-	}
-}
+const accessKey, secretKey, defaultCredential = minioconfig.AccessKey, minioconfig.SecretKey, minioconfig.DefaultCredential
 
 // env returns the value of one of Hangar's variables. As in a process environment, the last entry
 // wins.
@@ -112,8 +83,8 @@ func TestCommandLinesFromComposeFiles(t *testing.T) {
 }
 
 func TestIgnoredSettingsAreReported(t *testing.T) {
-	s, err := Read(strings.Fields("server /data --ftp address=:21"), []string{"MINIO_UPDATE=off", "MINIO_KMS_KES_ENDPOINT=x", "MINIO_EMPTY=", "PATH=/bin"})
-	if err != nil || !slices.Contains(s.Notices, "Ignored by Hangar: --ftp, MINIO_KMS_KES_ENDPOINT, MINIO_UPDATE") {
+	s, err := Read(strings.Fields("server /data --memlimit 1G"), []string{"MINIO_UPDATE=off", "MINIO_UNKNOWN=x", "MINIO_EMPTY=", "PATH=/bin"})
+	if err != nil || !slices.Contains(s.Notices, "Ignored by Hangar: --memlimit, MINIO_UNKNOWN, MINIO_UPDATE") {
 		t.Errorf("%q, %v", s.Notices, err)
 	}
 }
@@ -226,26 +197,4 @@ func TestRootKey(t *testing.T) {
 			t.Errorf("%q: the root key is %s", env, got)
 		}
 	}
-}
-
-// markdown writes the table of settings for the documentation.
-func markdown(w io.Writer) error {
-	var b strings.Builder
-	b.WriteString("| MinIO | Hangar | If it is not set | |\n|---|---|---|---|\n")
-	for _, s := range Settings {
-		names := make([]string, 0, len(s.Names)+1)
-		if s.Flag != "" {
-			names = append(names, "`--"+s.Flag+"`")
-		}
-		for _, name := range s.Names {
-			names = append(names, "`"+name+"`")
-		}
-		without := "nothing"
-		if s.Default != "" {
-			without = "`" + s.Default + "`"
-		}
-		fmt.Fprintf(&b, "| %s | `%s` | %s | %s |\n", strings.Join(names, ", "), s.Becomes, without, s.Note)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }

@@ -25,7 +25,7 @@ func TestUnmountedDriveGetsNoData(t *testing.T) {
 	if _, _, err := new(Settings).Mounted(drives); err == nil || !strings.Contains(err.Error(), drives[0]) {
 		t.Errorf("without partial: %v", err)
 	}
-	usable, absent, err := (&Settings{[]string{optionPartial}}).Mounted(drives)
+	usable, absent, err := (&Settings{Takeover: []string{optionPartial}}).Mounted(drives)
 	if err != nil || !slices.Equal(usable, drives[1:]) {
 		t.Fatalf("with partial: %q, %v", usable, err)
 	}

@@ -23,7 +23,7 @@ import (
 // Target is the Hangar server that receives the copy. The server is running, but serves no clients
 // yet.
 type Target struct {
-	// S3 has the credentials of the root user.
+	// S3 has the credentials of a key with the root user's permissions.
 	S3          migrate.Store
 	ImportUsers func(context.Context, adminv2.UserImport) (adminv2.UsersImported, error)
 	Management  adminapi.Management
@@ -209,7 +209,7 @@ func (j *Job) copyAll(ctx context.Context, inv inventory) error {
 }
 
 func (j *Job) copyUsers(ctx context.Context) error {
-	ids, err := miniousers.FromDrives(j.drives, j.target.S3.KeyID, j.target.S3.Secret)
+	ids, err := miniousers.FromDrives(j.drives, j.RootUser, j.RootPassword)
 	if err != nil && !j.allows(optionPartial) { // usually a missing key: stop before hours of copying
 		return fmt.Errorf("MinIO's users cannot be read: %w. To serve without them, set %s=%s", err, Variable, optionPartial)
 	}
@@ -217,7 +217,7 @@ func (j *Job) copyUsers(ctx context.Context) error {
 		j.fail("users", err)
 		return nil
 	}
-	users := ids.Convert(j.target.S3.KeyID, time.Now())
+	users := ids.Convert(j.RootUser, time.Now())
 	done, err := users.Submit(ctx, j.target.ImportUsers)
 	if err != nil {
 		return fmt.Errorf("import users: %w", err)

@@ -22,6 +22,7 @@ import (
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/internal/importer/diskstore"
 	"hangar.example/hangar.git/services/standalone/internal/disks"
+	"hangar.example/hangar.git/services/standalone/internal/minio"
 	"hangar.example/hangar.git/shared/disk/atomicfile"
 )
 
@@ -39,6 +40,7 @@ const (
 // Settings holds the operator's options. Package config reads the options from the environment.
 type Settings struct {
 	Takeover []string `env:"HANGAR_MINIO_TAKEOVER" desc:"Overrides for the checks that stop the takeover of a MinIO volume, comma separated. partial: serve although objects or users cannot be read. no-space-check: copy although the space seems too small. If MinIO has changed the volume since the takeover, again: set Hangar's store aside and take the volume over from scratch; keep: serve Hangar's store without these changes"`
+	Ignore   []string `env:"HANGAR_MINIO_IGNORE" desc:"Variables and flags of MinIO that Hangar does not support and that you can do without, comma separated. They then neither stop a takeover nor count as a problem"`
 }
 
 // Validate implements config.Validator.
@@ -72,6 +74,8 @@ type Volume struct {
 	Copies int
 	// MasterKey is MINIO_KMS_SECRET_KEY.
 	MasterKey string
+	// RootUser and RootPassword are MinIO's root credentials.
+	RootUser, RootPassword string
 }
 
 const (
@@ -114,6 +118,8 @@ type state struct {
 	Absent []string `json:"absent,omitempty"`
 	// AgainUsed says that optionAgain has been set at every start since the takeover began.
 	AgainUsed bool `json:"againUsed,omitempty"`
+	// Config has MinIO's stored settings. It is nil until a release after 1.1 has read them.
+	Config *minio.Stored `json:"config,omitempty"`
 	// Mirrors are the folders that each hold a copy of this file, and Sequence counts its versions.
 	Mirrors  []string `json:"mirrors,omitempty"`
 	Sequence uint64   `json:"sequence,omitempty"`

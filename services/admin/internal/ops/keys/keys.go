@@ -45,7 +45,7 @@ func (c KeyChange) apply(k *catalog.Key, now time.Time) error {
 	}
 	if c.Disabled != nil {
 		if *c.Disabled && k.IsOwner() {
-			return fault.New(fault.Invalid, "the root user cannot be disabled, because each start restores it from the configuration: change its password instead")
+			return fault.New(fault.Invalid, "the root user cannot be disabled, because each start restores it from the configuration: change its password instead, or set MINIO_API_ROOT_ACCESS=off")
 		}
 		if k.Disable(*c.Disabled, now); reflect.DeepEqual(k.Account, &catalog.Account{}) {
 			k.Account = nil

@@ -14,6 +14,8 @@ import (
 // defines the root user at each start.
 type Owner struct {
 	ID, Secret string
+	// Disabled refuses the requests of the key and of its service accounts.
+	Disabled bool
 	// Former are the ids of the root user's previous access keys, which are deleted.
 	Former []string
 	// Buckets are created with Settings, unless they exist or were deleted.
@@ -33,7 +35,9 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 		if err := o.IAM.RequireName(ctx, in.ID); err != nil {
 			return nil, err
 		}
-		k, _, err = o.Store.CreateOwner(ctx, v, catalog.Key{ID: in.ID, Secret: in.Secret, Name: "owner", AllowCreateBucket: true, Created: o.Now().UTC(), Account: &catalog.Account{Owner: true}})
+		root := catalog.Key{ID: in.ID, Secret: in.Secret, Name: "owner", AllowCreateBucket: true, Created: o.Now().UTC(), Account: &catalog.Account{Owner: true}}
+		root.Disable(in.Disabled, o.Now())
+		k, _, err = o.Store.CreateOwner(ctx, v, root)
 	} else {
 		k, _, err = o.Store.UpdateKey(ctx, in.ID, func(k *catalog.Key) error {
 			if k.Secret != in.Secret && !o.lacksKey(k) {
@@ -43,6 +47,7 @@ func (o *Ops) Own(ctx context.Context, in Owner) (k *catalog.Key, err error) {
 				k.Policy = nil // drops the policy from the key's time as an ordinary user
 			}
 			k.AllowCreateBucket, k.Expiration, k.Parent, k.Account = true, nil, "", &catalog.Account{Owner: true}
+			k.Disable(in.Disabled, o.Now())
 			return nil
 		})
 	}
