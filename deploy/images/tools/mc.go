@@ -27,17 +27,35 @@ type mcCall struct {
 
 	configDir, api, region                                   string
 	insecure, ignoreExisting, withLock, versioned, recursive bool
+	force, versions                                          bool
+	adminFlags
+	rule ruleFlags
 }
 
-// mcCommands lists the supported commands, each with its minimum number of arguments.
-var mcCommands = []struct {
+// mcCommand is a command with its minimum number of arguments. A | separates the spellings of a word.
+type mcCommand struct {
 	words string
 	args  int
 	run   func(*mcCall) error
-}{
+}
+
+// cut returns the arguments after the command's words, if they begin with those words.
+func (m mcCommand) cut(args []string) (rest []string, found bool) {
+	for word := range strings.FieldsSeq(m.words) {
+		if len(args) == 0 || !slices.Contains(strings.Split(word, "|"), args[0]) {
+			return nil, false
+		}
+		args = args[1:]
+	}
+	return args, true
+}
+
+var mcCommands = []mcCommand{
 	{"alias set", 2, setAlias}, {"config host add", 2, setAlias}, {"ready", 1, awaitReady}, {"ping", 1, ping},
 	{"mb", 1, makeBuckets}, {"anonymous set", 2, setAnonymous}, {"policy set", 2, setAnonymous}, {"version enable", 1, onTarget(enableVersioning)},
 	{"ls", 1, onTarget(list)}, {"stat", 1, onTarget(stat)}, {"cp", 2, upload}, {"pipe", 1, onTarget(pipe)}, {"cat", 1, onTarget(cat)},
+	{"rm", 1, onEachTarget(removeObjects)}, {"rb", 1, onEachTarget(removeBucket)},
+	{"version suspend", 1, onTarget(suspendVersioning)}, {"anonymous|policy set-json", 2, setBucketPolicy},
 }
 
 // onTarget parses the first argument as ALIAS/BUCKET/KEY, and passes the result to the command.
@@ -62,6 +80,12 @@ func mc(ctx context.Context, args []string, out io.Writer) error {
 	f.BoolVarP(&c.withLock, "with-lock", "l", false, "")
 	f.BoolVar(&c.versioned, "with-versioning", false, "")
 	f.BoolVarP(&c.recursive, "recursive", "r", false, "")
+	f.BoolVar(&c.force, "force", false, "")
+	f.BoolVar(&c.versions, "versions", false, "")
+	c.define(f)
+	if slices.Contains(args, "ilm") { // mc rm must not accept a filter that it would ignore
+		c.rule.define(f)
+	}
 	// These flags are accepted and ignored.
 	f.BoolP("quiet", "q", false, "")
 	f.BoolP("exit", "x", false, "")
@@ -72,18 +96,19 @@ func mc(ctx context.Context, args []string, out io.Writer) error {
 	}
 	unknown := f.Parse(args)
 	var known []string
-	for _, command := range mcCommands {
+	for _, command := range slices.Concat(mcCommands, lifecycleCommands, adminCommands) {
 		known = append(known, command.words)
-		words := strings.Fields(command.words)
-		if f.NArg() < len(words) || !slices.Equal(f.Args()[:len(words)], words) {
+		rest, found := command.cut(f.Args())
+		if !found {
 			continue
 		}
-		if c.args = f.Args()[len(words):]; unknown != nil || len(c.args) < command.args {
+		c.args = rest
+		if unknown != nil || len(c.args) < command.args {
 			return cmp.Or(unknown, fmt.Errorf("%s lacks an argument", command.words))
 		}
 		return command.run(c)
 	}
-	return fmt.Errorf("this image has a small mc with the commands %s. Run others in an image with MinIO's mc, which works with this server", strings.Join(known, ", "))
+	return fmt.Errorf("this image has a small mc with the commands %s. For others, install MinIO's mc, which works with this server", strings.Join(known, ", "))
 }
 
 func (c *mcCall) say(format string, args ...any) error {
@@ -212,4 +237,26 @@ func enableVersioning(c *mcCall, t target) error {
 		return err
 	}
 	return c.say("%s versioning is enabled", c.args[0])
+}
+
+func suspendVersioning(c *mcCall, t target) error {
+	if err := t.SuspendVersioning(c.ctx, t.bucket); err != nil {
+		return err
+	}
+	return c.say("%s versioning is suspended", c.args[0])
+}
+
+func setBucketPolicy(c *mcCall) error {
+	text, err := os.ReadFile(c.args[0])
+	if err != nil {
+		return err
+	}
+	t, err := c.target(c.args[1])
+	if err != nil {
+		return err
+	}
+	if err := t.SetBucketPolicy(c.ctx, t.bucket, string(text)); err != nil {
+		return err
+	}
+	return c.say("Access permission for `%s` is set from `%s`", c.args[1], c.args[0])
 }

@@ -29,7 +29,7 @@ func list(c *mcCall, t target) error {
 		return err
 	}
 	folder, _ := path.Split(t.key)
-	for o := range t.ListObjectsIter(c.ctx, t.bucket, minio.ListObjectsOptions{Prefix: t.key, Recursive: c.recursive}) {
+	for o := range t.ListObjectsIter(c.ctx, t.bucket, minio.ListObjectsOptions{Prefix: t.key, Recursive: c.recursive, WithVersions: c.versions}) {
 		if o.Err != nil {
 			return o.Err
 		}
