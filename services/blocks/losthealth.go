@@ -13,7 +13,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 const (
@@ -53,16 +52,10 @@ func (s *Service) startLossMonitor(g *lifecycle.Group, o *operator) error {
 	}
 	g.Defer("lost data endpoint", func(context.Context) error { stop(); return nil })
 	s.deps.Telemetry.Health.Warn("lost-data", m.current)
-	w.Go(g, func(ctx context.Context) error {
-		for ctx.Err() == nil {
-			began := time.Now()
-			if err := m.update(ctx); ctx.Err() == nil {
-				w.Result(err)
-			}
-			patience.Doze(ctx, min(max(lossCheckInterval, lossCheckRest*time.Since(began)), maxLossCheckInterval), nil)
-		}
-		return nil
-	})
+	when := work.Schedule{Period: maxLossCheckInterval, Prompt: true, Pause: func(took time.Duration) time.Duration {
+		return min(max(lossCheckInterval, lossCheckRest*took), maxLossCheckInterval)
+	}}
+	w.Go(g, func(ctx context.Context) error { return w.Repeat(ctx, when, w.Reporting(m.update)) })
 	return nil
 }
 

@@ -32,10 +32,8 @@ func (s *Service) newListIndexWorker(n node) (*listIndexWorker, error) {
 }
 
 func (r *listIndexWorker) run(ctx context.Context) error {
-	if err := r.maintain(ctx); err != nil {
-		r.work.Result(err)
-	}
-	return r.work.Patiently(ctx, listIndexPoll, listIndexMaxBackoff, r.maintain)
+	when := work.Schedule{Period: listIndexPoll, Prompt: true, Retry: 2 * listIndexPoll, MaxRetry: listIndexMaxBackoff}
+	return r.work.Repeat(ctx, when, r.work.Reporting(r.maintain))
 }
 
 // maintain does all pending maintenance of the listing index. The first call also records this

@@ -99,7 +99,7 @@ func (d *Driver) Run(ctx context.Context) error {
 	defer d.giveUp(ctx)
 	wait := quickest
 	var changed <-chan struct{}
-	when := work.Schedule{Period: slowSettle, Prompt: true, Pause: func(time.Duration) time.Duration { return wait }}
+	when := work.Schedule{Prompt: true, Pause: func(time.Duration) time.Duration { return wait }}
 	when.Wait = func(ctx context.Context, pause time.Duration) {
 		select {
 		case <-time.After(pause):

@@ -69,24 +69,18 @@ func (c *Comparer) Now() { patience.Wake(c.wake) }
 // writers say that they went on without this node, and every Interval, until ctx
 // ends.
 func (c *Comparer) run(ctx context.Context) error {
-	retry := patience.NewBackoff(minRoundRetry, maxRoundRetry)
-	for ctx.Err() == nil {
-		changed := c.Changed() // before the round looks
-		wait, began := c.Interval, time.Now()
-		c.work.Busy()
-		err := c.Round(ctx)
-		if ctx.Err() == nil {
-			c.work.Result(fault.Wrap(fault.KindOf(err), err, "not all replicas could be compared"))
-		}
-		if err != nil {
-			wait = min(wait, retry.Next())
-		} else {
-			retry.Reset()
-		}
-		c.work.Idle()
-		c.await(ctx, changed, wait, time.Now().Add(time.Since(began)))
+	var changed <-chan struct{}
+	var began time.Time
+	when := work.Schedule{Period: c.Interval, Prompt: true, Retry: minRoundRetry, MaxRetry: maxRoundRetry}
+	when.Wait = func(ctx context.Context, pause time.Duration) {
+		c.await(ctx, changed, min(pause, c.Interval), time.Now().Add(time.Since(began)))
 	}
-	return nil
+	return c.work.Repeat(ctx, when, c.work.Reporting(func(ctx context.Context) error {
+		changed = c.Changed() // before the round looks
+		began = time.Now()
+		err := c.Round(ctx)
+		return fault.Wrap(fault.KindOf(err), err, "not all replicas could be compared")
+	}))
 }
 
 // await returns when the next round is due: after wait at the latest, and not before

@@ -170,15 +170,34 @@ func (m *Mover) reset(epoch uint64) {
 // run fills and gives up until ctx ends.
 func (m *Mover) run(ctx context.Context) error {
 	retry := patience.NewBackoff(minMoveRetry, maxMoveRetry)
-	for ctx.Err() == nil {
-		changed := m.Changed() // before the pass looks
+	var changed <-chan struct{}
+	var wait time.Duration
+	var failed bool
+	when := work.Schedule{Period: m.Interval, Prompt: true, Pause: func(time.Duration) time.Duration { return wait }}
+	when.Wait = func(ctx context.Context, pause time.Duration) {
+		select {
+		case <-ctx.Done():
+		case <-changed:
+			retry.Reset()
+		case <-m.wake:
+			retry.Reset()
+		case <-time.After(pause):
+		}
+		if failed { // orders that repeat must not make it spin
+			patience.Doze(ctx, minMoveRetry/10, nil)
+		}
+	}
+
+	return m.work.Repeat(ctx, when, func(ctx context.Context) error {
+		changed = m.Changed() // before the pass looks
 		m.work.Busy()
 		err := m.Pass(ctx)
 		if m.Ring() != nil { // after the pass, which refills a lost directory faster than the queue
 			err = errors.Join(err, m.Store.Resync.QueueMissing(ctx))
 		}
 		m.work.Idle()
-		wait := m.Interval
+		failed = err != nil
+		wait = m.Interval
 		if witness, _ := m.Ring().FinalWitness(); witness == m.Self || m.Ring().Witnessed() && witness.IsZero() {
 			wait = min(wait, handOverEvery)
 		}
@@ -192,23 +211,8 @@ func (m *Mover) run(ctx context.Context) error {
 		if !early {
 			m.note(ctx, err)
 		}
-		t := time.NewTimer(wait)
-		select {
-		case <-ctx.Done():
-		case <-changed:
-			retry.Reset()
-		case <-m.wake:
-			retry.Reset()
-		case <-t.C:
-		}
-		t.Stop()
-		if err != nil { // orders that repeat must not make it spin
-			if err := patience.Sleep(ctx, minMoveRetry/10); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+		return err
+	})
 }
 
 func (m *Mover) note(ctx context.Context, err error) {

@@ -12,7 +12,6 @@ import (
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/runtime/work"
-	"hangar.example/hangar.git/shared/wire/patience"
 )
 
 type hash = object.Hash
@@ -65,7 +64,7 @@ func (s *Store) Run(ctx context.Context) error {
 			w.Go(g, func(ctx context.Context) error { return w.Every(ctx, period, do) })
 		}
 		every(s.Collector.worker, min(s.opts.Grace/10, maxCollect), s.Collector.Collect)
-		every(s.Sweeper.worker, sweepCheck, s.Sweeper.sweepIfDue)
+		s.Sweeper.worker.Go(g, s.Sweeper.run)
 		every(s.Compactor.worker, shortEvery, s.Compactor.compactIfDue)
 		s.Balancer.worker.Go(g, s.Balancer.keepDraining)
 		g.Go("directories", s.log.Run)
@@ -78,10 +77,11 @@ func (s *Store) Run(ctx context.Context) error {
 // runs, and a clock that goes back does not matter.
 func (s *Store) keepClock(ctx context.Context) error {
 	updates := &s.committer.Stats().Updates
-	for saved := int64(0); patience.Sleep(ctx, clockEvery) == nil; {
+	var saved int64
+	return s.opts.Work.Repeat(ctx, "uptime", work.Schedule{Period: clockEvery}, func(ctx context.Context) error {
 		before := updates.Load()
 		if before == saved {
-			continue
+			return nil
 		}
 		err := s.saveClock(ctx)
 		if err == nil {
@@ -89,8 +89,8 @@ func (s *Store) keepClock(ctx context.Context) error {
 		} else if ctx.Err() == nil {
 			s.opts.Log.LogAttrs(ctx, slog.LevelWarn, "cannot persist the clock", slog.Any("error", err))
 		}
-	}
-	return nil
+		return err
+	})
 }
 
 // runningTime is how long the node has run since it was born. Unlike the time

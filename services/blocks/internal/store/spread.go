@@ -147,10 +147,5 @@ func (bl *Balancer) placeByLack(over map[volume.Slot]int64) placeFunc {
 
 // keepDraining drains at once, and looks again later.
 func (bl *Balancer) keepDraining(ctx context.Context) error {
-	bl.worker.Busy()
-	if err := bl.Drain(ctx); ctx.Err() == nil {
-		bl.worker.Result(err)
-	}
-	bl.worker.Idle()
-	return bl.worker.Every(ctx, drainEvery, bl.Drain)
+	return bl.worker.Repeat(ctx, work.Schedule{Period: drainEvery, Prompt: true}, bl.worker.Reporting(bl.Drain))
 }

@@ -12,7 +12,7 @@ import (
 	"hangar.example/hangar.git/shared/blocks/segment"
 	"hangar.example/hangar.git/shared/disk/kv"
 	"hangar.example/hangar.git/shared/domain/object"
-	"hangar.example/hangar.git/shared/wire/patience"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // uploadIdle is the time without a block after which an upload is flushed, in case its writer is gone.
@@ -95,11 +95,12 @@ func (s *Stager) closeAbandoned(ctx context.Context, match func(blockapi.Owner, 
 
 // closeIdleUploads runs until ctx ends. Then it closes all uploads, so that they survive a restart.
 func (s *Stager) closeIdleUploads(ctx context.Context) error {
-	for patience.Sleep(ctx, uploadIdle) == nil {
+	err := s.opts.Work.Repeat(ctx, "idle-uploads", work.Schedule{Period: uploadIdle}, func(ctx context.Context) error {
 		s.closeAbandoned(ctx, func(_ blockapi.Owner, u *upload) bool { return s.now()-u.lastUsed >= uploadIdle })
-	}
+		return nil
+	})
 	s.closeAbandoned(ctx, func(blockapi.Owner, *upload) bool { return true })
-	return nil
+	return err
 }
 
 // Stage implements blockapi.Stager.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -89,9 +90,14 @@ func (s *Sweeper) SweepAfter(ctx context.Context, after index.OwnerID) (last ind
 	return owners.seen[len(owners.seen)-1], asked, nil
 }
 
+// run sweeps whenever a sweep is due, until ctx ends.
+func (s *Sweeper) run(ctx context.Context) error {
+	return s.worker.Repeat(ctx, work.Schedule{Period: s.opts.SweepEvery, Poll: sweepCheck}, s.worker.Reporting(s.sweepIfDue))
+}
+
 func (s *Sweeper) sweepIfDue(ctx context.Context) error {
 	if due, err := s.sweepDue(); err != nil || !due {
-		return err
+		return cmp.Or(err, work.ErrNotDue)
 	}
 	return s.Sweep(ctx)
 }
