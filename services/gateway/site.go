@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/site"
 	"hangar.example/hangar.git/services/gateway/internal/sts"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/runtime/lifecycle"
 	"hangar.example/hangar.git/shared/wire/neterr"
 )
@@ -104,10 +105,10 @@ func (g *Gateway) admin(seen *metrics) *minioadmin.API {
 }
 
 func (g *Gateway) tokens(seen *metrics) *sts.Service {
-	o := sts.Options{Options: g.apiOptions(seen)}
+	o := sts.Options{Options: g.apiOptions(seen), Management: g.deps.Management}
 	o.Fill()
-	if g.cfg.OIDCIssuer != "" {
-		provider := &sts.OpenID{Issuer: g.cfg.OIDCIssuer, ClientID: g.cfg.OIDCClient, Claim: g.cfg.OIDCClaim, Now: o.Now}
+	if config := g.cfg.openID(); config.Enabled() {
+		provider := &openid.Provider{Config: *config, Now: o.Now}
 		g.deps.Telemetry.Health.Warn("openid", provider.Warnings)
 		o.Provider = provider
 	}

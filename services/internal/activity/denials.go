@@ -26,7 +26,7 @@ type Denials struct {
 // Add records a denial. It copies the texts, which may refer to the buffers of a request.
 func (d *Denials) Add(e audit.Entry) {
 	e.Objects = slices.Clone(e.Objects[:min(len(e.Objects), 1)])
-	texts := []*string{&e.ID, &e.Operation, &e.Key, &e.Subject, &e.Agent, &e.Bucket, &e.Source, &e.Reason}
+	texts := []*string{&e.ID, &e.Operation, &e.Key, &e.Subject, &e.Person, &e.Agent, &e.Bucket, &e.Source, &e.Reason}
 	if len(e.Objects) > 0 {
 		texts = append(texts, &e.Objects[0].Key, &e.Objects[0].Version)
 	}

@@ -33,6 +33,8 @@ type Account struct {
 	Until    *time.Time `json:"until,omitempty"`
 	// Description is free-form text.
 	Description string `json:"description,omitempty"`
+	// Person is set if the key stands for an OpenID Connect user.
+	Person *Person `json:"person,omitempty"`
 }
 
 // Administrates reports whether the key may change users, policies and quotas.

@@ -190,7 +190,7 @@ func (s *statement) addMinIOAliases() {
 }
 
 // isClaim reports whether a condition key refers to a claim in an identity provider's token.
-// Hangar's requests never have such condition keys.
+// Requests never have such condition keys: see BindClaims.
 func isClaim(key string) bool {
 	return strings.HasPrefix(key, "jwt:") || strings.HasPrefix(key, "ldap:")
 }

@@ -72,6 +72,8 @@ type Actor struct {
 	Name string `json:"name,omitempty"`
 	// Subject is the OpenID Connect user who obtained the temporary credentials.
 	Subject string `json:"subject,omitempty"`
+	// Person is the name that the provider gave that user. Unlike Subject, it need not be unique.
+	Person string `json:"person,omitempty"`
 	// Address is the client's address. Behind a trusted proxy, Address is the address that the proxy
 	// forwarded.
 	Address string `json:"address,omitempty"`
@@ -106,8 +108,9 @@ type Origin struct {
 	Signer  string `json:"signer,omitempty"`
 	Address string `json:"address,omitempty"`
 	Agent   string `json:"agent,omitempty"`
-	// Subject is the same as in Actor.
+	// Subject and Person are the same as in Actor.
 	Subject string `json:"subject,omitempty"`
+	Person  string `json:"person,omitempty"`
 }
 
 type originKey struct{}
@@ -148,7 +151,7 @@ func clip(text string) string {
 // lines encodes an entry as one line of JSON, or as several lines if the entry has many objects.
 func (e Entry) lines() (all [][]byte, err error) {
 	e.Time = e.Time.UTC()
-	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error, &e.Reason, &e.Subject} {
+	for _, text := range []*string{&e.Operation, &e.Key, &e.Name, &e.Agent, &e.Bucket, &e.Source, &e.Error, &e.Reason, &e.Subject, &e.Person} {
 		*text = clip(*text)
 	}
 	for rest := e.Objects; len(all) == 0 || len(rest) > 0; e.BytesIn, e.BytesOut = 0, 0 {
@@ -170,7 +173,7 @@ func (e Entry) lines() (all [][]byte, err error) {
 type Filter struct {
 	// Since (inclusive) and Until (exclusive) bound the times of the selected entries.
 	Since, Until time.Time
-	// Who selects entries by access key, token id, key name, token name, subject or client address.
+	// Who selects entries by access key, token id, key name, token name, subject, person or client address.
 	Who string
 	// Bucket is a bucket name and BucketID is that bucket's id; an entry must match the name or the
 	// id. Bucket also matches the source bucket of a copy.
@@ -191,7 +194,7 @@ func (f *Filter) selects(e *Entry) bool {
 		return false
 	case e.Operation == OperationLost: // the lost entries might have matched
 		return true
-	case f.Who != "" && f.Who != e.Key && f.Who != e.Parent && f.Who != e.Token && f.Who != e.Name && f.Who != e.Subject && f.Who != e.Address,
+	case f.Who != "" && f.Who != e.Key && f.Who != e.Parent && f.Who != e.Token && f.Who != e.Name && f.Who != e.Subject && f.Who != e.Person && f.Who != e.Address,
 		f.Bucket != "" && f.Bucket != e.Bucket && (f.BucketID == "" || f.BucketID != e.BucketID) && !strings.HasPrefix(e.Source, f.Bucket+"/"),
 		!strings.HasPrefix(strings.ToLower(e.Operation), strings.ToLower(f.Operation)):
 		return false

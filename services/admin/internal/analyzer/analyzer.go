@@ -194,7 +194,11 @@ func (a *Analyzer) originsOf(r access.Rule, k *catalog.Key) string {
 			if p == nil {
 				continue
 			}
-			if d, err := policy.OfMinIO(p.Text); err == nil {
+			text, err := p.TextFor(k)
+			if err != nil {
+				continue
+			}
+			if d, err := policy.OfMinIO(text); err == nil {
 				if s, ok := r.Statement.In(d); ok {
 					origins = append(origins, fmt.Sprintf("%s %q%s, %s", r.Mechanism, name, via, s))
 				}

@@ -17,7 +17,7 @@ import (
 // name is a fallback for older gateways, which send no operation name.
 func (a *Auditor) beginForwarded(ctx context.Context, via, operation, keyID string) (context.Context, *Request) {
 	o := audit.OriginOf(ctx)
-	e := audit.Entry{ID: o.ID, Via: via, Operation: cmp.Or(o.Operation, operation), Actor: audit.Actor{Key: keyID, Subject: o.Subject, Address: o.Address, Agent: o.Agent}}
+	e := audit.Entry{ID: o.ID, Via: via, Operation: cmp.Or(o.Operation, operation), Actor: audit.Actor{Key: keyID, Subject: o.Subject, Person: o.Person, Address: o.Address, Agent: o.Agent}}
 	if k := a.o.View().Key(keyID); k != nil {
 		e.Name = k.Name
 	}

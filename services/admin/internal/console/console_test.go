@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
 func TestFilesAreSmall(t *testing.T) {
@@ -27,7 +29,7 @@ func TestSessions(t *testing.T) {
 	now := time.Now()
 	secrets := map[string]string{"GK.1": "s"}
 	secretOf := func(s Session) string { return secrets[s.ID] }
-	text := Session{ByKey, "GK.1", now.Add(time.Hour)}.Encode("s")
+	text := Session{Kind: ByKey, ID: "GK.1", Expires: now.Add(time.Hour)}.Encode("s")
 	if s, ok := Open(text, now, secretOf); !ok || s.Kind != ByKey || s.ID != "GK.1" {
 		t.Errorf("%+v %t", s, ok)
 	}
@@ -50,7 +52,8 @@ func TestSessions(t *testing.T) {
 }
 
 func TestPresignedURLs(t *testing.T) {
-	link, err := Presign(t.Context(), "http://s3.test:3900", "hangar", "http://console.test", "GK1", "s", S3Request{Method: "PUT", Bucket: "photos", Key: "a b/ü+%.txt", Query: map[string]string{"partNumber": "1"}}, time.Now())
+	key := aws.Credentials{AccessKeyID: "GK1", SecretAccessKey: "s"}
+	link, err := Presign(t.Context(), "http://s3.test:3900", "hangar", "http://console.test", key, S3Request{Method: "PUT", Bucket: "photos", Key: "a b/ü+%.txt", Query: map[string]string{"partNumber": "1"}}, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,12 +61,12 @@ func TestPresignedURLs(t *testing.T) {
 	if err != nil || u.EscapedPath() != "/photos/a%20b/%C3%BC%2B%25.txt" || u.Query().Get("X-Amz-Expires") != "3600" || u.Query().Get(OriginParam) != "http://console.test" {
 		t.Errorf("%s: %v", link, err)
 	}
-	link, err = Presign(t.Context(), "http://s3.test:3900", "hangar", "", "GK1", "s", S3Request{Method: "PUT", Bucket: "b", Key: "k", CRC32: "AAAAAA=="}, time.Now())
+	link, err = Presign(t.Context(), "http://s3.test:3900", "hangar", "", key, S3Request{Method: "PUT", Bucket: "b", Key: "k", CRC32: "AAAAAA=="}, time.Now())
 	if err != nil || !strings.Contains(link, "x-amz-checksum-crc32&") || strings.Contains(link, "AAAAAA") { // the checksum must stay a signed header, which buckets with Object Lock require
 		t.Errorf("%s: %v", link, err)
 	}
 	for _, a := range []S3Request{{Method: "PATCH"}, {Method: "GET", Seconds: 1 << 30}, {Method: "GET", Seconds: -1}} {
-		if _, err := Presign(t.Context(), "http://s3.test", "hangar", "", "GK1", "s", a, time.Now()); err == nil {
+		if _, err := Presign(t.Context(), "http://s3.test", "hangar", "", key, a, time.Now()); err == nil {
 			t.Errorf("%+v is signed", a)
 		}
 	}

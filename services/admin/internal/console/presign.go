@@ -48,7 +48,7 @@ const OriginParam = "x-hangar-origin"
 
 // Presign returns a presigned URL for a request. origin is the origin of the page that will use the
 // URL, or empty.
-func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string, a S3Request, now time.Time) (string, error) {
+func Presign(ctx context.Context, endpoint, region, origin string, credentials aws.Credentials, a S3Request, now time.Time) (string, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return "", fault.New(fault.Invalid, "the S3 URL must begin with http:// or https://, and include a host")
@@ -81,7 +81,7 @@ func Presign(ctx context.Context, endpoint, region, origin, keyID, secret string
 		r.Header.Set(ChecksumHeader, a.CRC32)
 	}
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping, o.DisableHeaderHoisting = true, true })
-	link, _, err := signer.PresignHTTP(ctx, aws.Credentials{AccessKeyID: keyID, SecretAccessKey: secret}, r, "UNSIGNED-PAYLOAD", "s3", region, now)
+	link, _, err := signer.PresignHTTP(ctx, credentials, r, "UNSIGNED-PAYLOAD", "s3", region, now)
 	return link, fault.Wrap(fault.Internal, err, "presign a URL")
 }
 

@@ -22,6 +22,8 @@ const (
 	ByKey Kind = "key"
 	// ByTicket is a one-time sign-in link, which acts as the admin token that requested the link.
 	ByTicket Kind = "ticket"
+	// Pending is a single sign-on that waits for the identity provider. It grants nothing.
+	Pending Kind = "pending"
 )
 
 // Session identifies the signed-in user. A session is stored only in an HttpOnly cookie, so any
@@ -31,6 +33,8 @@ type Session struct {
 	// ID is the id of the token or access key; empty for the configured token.
 	ID      string
 	Expires time.Time
+	// Person is the key id of the record of the OpenID Connect user who acts as the token or key, if any.
+	Person string
 }
 
 var encoding = base64.RawURLEncoding
@@ -42,13 +46,19 @@ const SessionLifetime = 12 * time.Hour
 // key.
 func (s Session) Encode(secret string) string {
 	text := string(s.Kind) + "." + encoding.EncodeToString([]byte(s.ID)) + "." + strconv.FormatInt(s.Expires.Unix(), 10)
+	if s.Person != "" {
+		text += "." + encoding.EncodeToString([]byte(s.Person))
+	}
 	return text + "." + encoding.EncodeToString(sign(secret, text))
 }
 
 // URLToken returns a token that proves that a page of this session made a URL. The token is useless
 // without the session cookie.
-func (s Session) URLToken(secret string) string {
-	return encoding.EncodeToString(sign(secret, "url\x00"+s.Encode(secret)))
+func (s Session) URLToken(secret string) string { return s.Derive(secret, "url") }
+
+// Derive returns an unguessable value that is specific to the session and a purpose.
+func (s Session) Derive(secret, purpose string) string {
+	return encoding.EncodeToString(sign(secret, purpose+"\x00"+s.Encode(secret)))
 }
 
 func sign(secret, text string) []byte {
@@ -61,7 +71,7 @@ func sign(secret, text string) []byte {
 // secret, or "" if the session's token or key is no longer valid.
 func Open(text string, now time.Time, secretOf func(Session) string) (s Session, ok bool) {
 	parts := strings.Split(text, ".")
-	if len(parts) != 4 {
+	if len(parts) != 4 && len(parts) != 5 {
 		return s, false
 	}
 	end, err := strconv.ParseInt(parts[2], 10, 64)
@@ -69,7 +79,15 @@ func Open(text string, now time.Time, secretOf func(Session) string) (s Session,
 	if err != nil || wrong != nil {
 		return s, false
 	}
-	s = Session{Kind(parts[0]), string(id), time.Unix(end, 0)}
+	s = Session{Kind: Kind(parts[0]), ID: string(id), Expires: time.Unix(end, 0)}
+	if len(parts) == 5 {
+		person, err := encoding.DecodeString(parts[3])
+		if err != nil {
+			return s, false
+		}
+		s.Person = string(person)
+	}
+
 	secret := secretOf(s)
 	return s, secret != "" && now.Before(s.Expires) && hmac.Equal([]byte(s.Encode(secret)), []byte(text))
 }

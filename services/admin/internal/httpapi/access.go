@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/admin/internal/analyzer"
+	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -23,6 +24,10 @@ func accessOperations() []operation {
 			openapi.Parameter{Name: "bucket", Required: true, Summary: "A global alias, the id, or a prefix of the id."})),
 		read("ListDenials", tagRights, "The latest denied requests, with their reasons. An extension.", listDenials,
 			openapi.Parameter{Name: "requestId", Summary: "Only the request with this x-amz-request-id."}),
+		newest(read("ListPolicies", tagRights, "The named policies, including the built-in ones. An extension.", listPolicies)),
+		write("SetPolicy", tagRights, "Creates or replaces a named policy, and applies it to its users. An extension.", setPolicy),
+		write("DeletePolicy", tagRights, "Deletes a named policy that no user has. An extension.", deletePolicy,
+			openapi.Parameter{Name: "name", Required: true, Summary: "The name of the policy."}),
 	}
 }
 
@@ -31,7 +36,19 @@ func (c call) analyzer() *analyzer.Analyzer {
 }
 
 func checkAccess(c call, in adminv2.AccessCheck) (adminv2.AccessDecision, error) {
-	return c.analyzer().Check(c.ctx, c.s.ops.Reports.Rows, in)
+	v := c.s.ops.View()
+	record := v.Key(in.AccessKeyID)
+	if record.Person() == nil {
+		return c.analyzer().Check(c.ctx, c.s.ops.Reports.Rows, in)
+	}
+
+	var keys []*catalog.Key
+	for _, role := range c.s.sso.Roles(v, record.ID) {
+		if k := keyOfSession(v, console.Session{Kind: role.Kind, ID: role.ID}); k != nil {
+			keys = append(keys, k)
+		}
+	}
+	return c.analyzer().CheckPerson(c.ctx, c.s.ops.Reports.Rows, in, record, keys)
 }
 
 func listBucketAccess(c call) (none adminv2.BucketAccess, _ error) {

@@ -128,6 +128,7 @@ func (s *Server) beginEntry(ctx context.Context, c *fiber.Ctx, o *operation, tok
 	e := audit.Entry{Via: audit.ViaAdminAPI, Operation: o.Name, Actor: s.anonymousActor(c)}
 	if bearer(c) == "" {
 		e.Via = audit.ViaConsole
+		s.namePerson(c, &e.Actor)
 	}
 	if e.Name = catalog.ConfiguredTokenName; token != nil {
 		e.Token, e.Name = token.ID, token.Name

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,8 @@ import (
 
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/ops"
+	"hangar.example/hangar.git/services/admin/internal/sso"
+	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
@@ -97,6 +100,11 @@ func (s *Server) console() {
 	s.app.Get(consolePath+"enter", s.redeemTicket)
 	s.app.Post(consolePath+"login", s.login)
 	s.app.Post(consolePath+"logout", s.logout)
+	s.app.Get(consolePath+"sso", s.describeProvider)
+	s.app.Post(consolePath+"sso", s.startSSO)
+	s.app.Get(openid.CallbackPath, s.finishSSO)
+	s.app.Post(consolePath+"role", s.switchRole)
+	s.app.Post(consolePath+"credentials", s.issueCredentials)
 	s.app.Get(consolePath+"me", s.me)
 	s.app.Post(consolePath+"sign", s.sign)
 	s.app.All(consolePath+"s3", s.forwardS3)
@@ -113,11 +121,15 @@ func (s *Server) console() {
 	})
 }
 
-func (s *Server) sendFile(c *fiber.Ctx, f *console.File) error {
+func setPageHeaders(c *fiber.Ctx) {
 	c.Response().Header.Del(fiber.HeaderAccessControlAllowOrigin)
 	c.Set("Content-Security-Policy", console.Policy)
 	c.Set("X-Content-Type-Options", "nosniff")
 	c.Set("Referrer-Policy", "no-referrer")
+}
+
+func (s *Server) sendFile(c *fiber.Ctx, f *console.File) error {
+	setPageHeaders(c)
 	c.Set(fiber.HeaderCacheControl, "no-cache") // browsers revalidate their cached copy by its ETag
 	c.Set(fiber.HeaderETag, f.ETag)
 	c.Set(fiber.HeaderVary, fiber.HeaderAcceptEncoding)
@@ -169,6 +181,9 @@ func (s *Server) sharedS3(c *fiber.Ctx) string {
 	for _, n := range s.ops.Nodes() {
 		if host, port, err := net.SplitHostPort(n.Addr); err == nil && n.Service == ops.ServiceGateway && !loopback(host) {
 			if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+				if containerID.MatchString(n.Hostname) {
+					continue
+				}
 				host = n.Hostname
 			}
 			return u.Scheme + "://" + net.JoinHostPort(host, port)
@@ -176,6 +191,9 @@ func (s *Server) sharedS3(c *fiber.Ctx) string {
 	}
 	return ""
 }
+
+// containerID matches the default host name of a container, which other machines cannot resolve.
+var containerID = regexp.MustCompile(`^[0-9a-f]{12}$`)
 
 func loopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
@@ -200,6 +218,10 @@ func deriveSessionKey(adminToken string) func() string {
 // secretOf returns the secret that signs a session, or "" if the session's token or key is no
 // longer valid.
 func (s *Server) secretOf(session console.Session) string {
+	if session.Person != "" {
+		return s.personSecret(session)
+	}
+
 	v, now := s.ops.View(), s.ops.Now()
 	switch session.Kind {
 	case console.ByTicket:
@@ -242,7 +264,7 @@ func (s *Server) startSession(c *fiber.Ctx, kind console.Kind, id string) {
 
 func (s *Server) setCookie(c *fiber.Ctx, value string, expires time.Time) {
 	c.Cookie(&fiber.Cookie{
-		Name: cookieName(c), Value: value, Path: "/", Expires: expires, HTTPOnly: true, SameSite: fiber.CookieSameSiteStrictMode, Secure: c.Protocol() == "https",
+		Name: cookieName(c), Value: value, Path: "/", Expires: expires, HTTPOnly: true, SameSite: fiber.CookieSameSiteStrictMode, Secure: s.browser(c).Secure,
 	})
 }
 
@@ -338,6 +360,10 @@ type identity struct {
 	URLToken string `json:"urlToken"`
 	// Expiration is when the token or key expires.
 	Expiration *time.Time `json:"expiration,omitempty"`
+	// Person is the name of a single sign-on user, who acts as the entry of Roles with the id Role.
+	Person string     `json:"person,omitempty"`
+	Role   string     `json:"role,omitempty"`
+	Roles  []sso.Role `json:"roles,omitempty"`
 	// CreateBucket is true if the access key may create buckets.
 	CreateBucket bool `json:"createBucket,omitempty"`
 	// Folders maps a bucket name to the object key prefixes that the access key may use. The map has
@@ -379,13 +405,22 @@ func (s *Server) me(c *fiber.Ctx) error {
 			me.Name, me.CreateBucket, me.Folders, me.Expiration = cmp.Or(k.Name, k.ID), k.AllowCreateBucket, foldersOf(v, k), k.Expiration
 		}
 	}
+	if p := v.Key(session.Person).Person(); p != nil {
+		me.Person = p.Name
+		me.Role = session.ID
+		me.Roles = s.sso.Roles(v, session.Person)
+		me.Expiration = new(earliest(session.Expires, me.Expiration))
+	}
 	c.Set(fiber.HeaderCacheControl, "no-store")
 	return c.JSON(me)
 }
 
 // createConsoleLink requires a token with all permissions.
 func createConsoleLink(c call, _ nothing) (adminv2.ConsoleLink, error) {
+	session, _ := c.s.session(c.Ctx)
 	switch {
+	case session.Person != "": // the link's session would neither name the person nor end with the person's access
+		return adminv2.ConsoleLink{}, accessDenied
 	case c.token == nil:
 		return adminv2.ConsoleLink{Path: c.s.ConsolePath()}, nil
 	case !c.token.Allows("*"):

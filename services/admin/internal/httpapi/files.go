@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/console"
@@ -36,7 +37,7 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 	c.Response().Header.Del(fiber.HeaderAccessControlAllowOrigin)
 	session, ok := s.fileSession(c)
 	if !ok {
-		return &apiError{http.StatusForbidden, "AccessDenied", "the session has ended: reload the console and sign in"}
+		return sessionEnded
 	}
 	body := newRequestBody(c)
 	defer body.finish()
@@ -46,11 +47,15 @@ func (s *Server) forwardS3(c *fiber.Ctx) error {
 	if err != nil {
 		return err
 	}
-	r, err := s.s3Request(c, k, body)
+	credentials, err := s.credentialsOf(session, k)
 	if err != nil {
 		return err
 	}
-	release, err := s.transfers.acquire(cmp.Or(k.Parent, k.ID))
+	r, err := s.s3Request(c, credentials, body)
+	if err != nil {
+		return err
+	}
+	release, err := s.transfers.acquire(cmp.Or(session.Person, k.Parent, k.ID))
 	if err != nil {
 		return err
 	}
@@ -86,7 +91,7 @@ func (s *Server) fileSession(c *fiber.Ctx) (console.Session, bool) {
 }
 
 // s3Request builds the signed request for the gateway.
-func (s *Server) s3Request(c *fiber.Ctx, k *catalog.Key, body *requestBody) (*http.Request, error) {
+func (s *Server) s3Request(c *fiber.Ctx, credentials aws.Credentials, body *requestBody) (*http.Request, error) {
 	query, err := url.ParseQuery(c.Query("query"))
 	if err != nil {
 		return nil, invalid("the parameter query is not a query string")
@@ -99,7 +104,7 @@ func (s *Server) s3Request(c *fiber.Ctx, k *catalog.Key, body *requestBody) (*ht
 		a.Query[name] = query.Get(name)
 	}
 	ctx := context.Background() // a transfer may take any time; its connections have stall timeouts
-	link, err := console.Presign(ctx, "http://"+forward.Host, s.ops.View().Cluster.Region, "", k.ID, k.Secret, a, s.ops.Now())
+	link, err := console.Presign(ctx, "http://"+forward.Host, s.ops.View().Cluster.Region, "", credentials, a, s.ops.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -155,6 +160,9 @@ func (s *Server) stillValid(session console.Session, k *catalog.Key) func() bool
 		if v := s.ops.View(); v != checked {
 			now := keyOfSession(v, session)
 			if now == nil || now.Secret != k.Secret || k.Token != nil && !slices.Equal(now.Token.Scope, k.Token.Scope) {
+				return false
+			}
+			if session.Person != "" && s.personSecret(session) == "" {
 				return false
 			}
 			checked, k = v, now

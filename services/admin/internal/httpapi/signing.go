@@ -39,6 +39,10 @@ func (s *Server) sign(c *fiber.Ctx) error {
 	if err != nil {
 		return err
 	}
+	credentials, err := s.credentialsOf(session, k)
+	if err != nil {
+		return err
+	}
 	links := make([]string, len(requests))
 	for i, a := range requests {
 		origin, endpoint := c.Protocol()+"://"+c.Hostname(), s.s3Endpoint(c)
@@ -48,7 +52,7 @@ func (s *Server) sign(c *fiber.Ctx) error {
 		if k.Token != nil && k.Expiration != nil {
 			a.Seconds = min(cmp.Or(a.Seconds, console.DefaultSeconds), max(1, int(k.Expiration.Sub(s.ops.Now())/time.Second)))
 		}
-		if links[i], err = console.Presign(ctx, endpoint, s.ops.View().Cluster.Region, origin, k.ID, k.Secret, a, s.ops.Now()); err != nil {
+		if links[i], err = console.Presign(ctx, endpoint, s.ops.View().Cluster.Region, origin, credentials, a, s.ops.Now()); err != nil {
 			return err
 		}
 	}
@@ -78,6 +82,7 @@ func (s *Server) auditLinks(ctx context.Context, c *fiber.Ctx, k *catalog.Key, r
 func (s *Server) beginConsoleEntry(ctx context.Context, c *fiber.Ctx, e audit.Entry) (context.Context, *auditor.Request) {
 	from := s.anonymousActor(c)
 	e.Via, e.Address, e.Agent = audit.ViaConsole, from.Address, from.Agent
+	s.namePerson(c, &e.Actor)
 	return s.auditor.Begin(ctx, e)
 }
 

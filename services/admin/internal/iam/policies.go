@@ -119,7 +119,11 @@ func (r *resolver) applyTo(k *catalog.Key) error {
 		if p == nil {
 			return fault.Wrap(fault.NotFound, catalog.ErrNoSuchPolicy, "%q", name)
 		}
-		all = append(all, p.Text)
+		text, err := p.TextFor(k)
+		if err != nil {
+			return fault.New(fault.Invalid, "the policy %s cannot be applied to %s: %s", name, k.ID, err)
+		}
+		all = append(all, text)
 	}
 	k.Policy = nil
 	if len(all) > 0 {

@@ -14,9 +14,9 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
-	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
+	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
 )
@@ -115,24 +115,25 @@ type waiting[T any] struct {
 
 // poller is the little that a poll keeps for usage and logs while it waits.
 type poller struct {
-	request, signer, subject, bucketName, partition string
-	temporary                                       bool
-	address                                         netip.Addr
-	key                                             *catalog.Key
-	bucket                                          *catalog.Bucket
+	request, signer, bucketName, partition string
+	user                                   session.User
+	temporary                              bool
+	address                                netip.Addr
+	key                                    *catalog.Key
+	bucket                                 *catalog.Bucket
 }
 
 func pollerOf(a webapi.About) poller {
 	return poller{
 		request: a.From.ID, signer: strings.Clone(a.Identity.KeyID), bucketName: strings.Clone(a.BucketName), partition: a.Object.Key,
-		temporary: a.Identity.Token != "", subject: session.SubjectOf(a.Identity.Token), address: a.Address, key: a.Key, bucket: a.Bucket,
+		temporary: a.Identity.Token != "", user: session.UserOf(a.Identity.Token), address: a.Address, key: a.Key, bucket: a.Bucket,
 	}
 }
 
 func (p *poller) about() webapi.About {
 	a := webapi.About{
 		Via: audit.ViaK2V, From: &httpd.Request{ID: p.request}, Address: p.address, Identity: &sigv4.Identity{KeyID: p.signer}, Key: p.key,
-		Subject: p.subject, Bucket: p.bucket, BucketName: p.bucketName, Object: audit.Object{Key: p.partition},
+		User: p.user, Bucket: p.bucket, BucketName: p.bucketName, Object: audit.Object{Key: p.partition},
 	}
 	if p.temporary {
 		a.Identity.Token = "not kept"

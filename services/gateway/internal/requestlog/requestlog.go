@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/trail"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/activity"
+	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/forward"
 	"hangar.example/hangar.git/shared/domain/feature"
@@ -101,8 +101,8 @@ func (r *Recorder) Run(ctx context.Context, put Put) error {
 // Observe records a completed request.
 func (r *Recorder) Observe(o *webapi.Outcome) {
 	r.ObserveDenial(o)
-	if o.Op == "AssumeRoleWithWebIdentity" && o.About.Subject != "" { // sign-ins are audited even if requests are not
-		r.refusals.Add(o.About.Subject, entryOf(r.o.Now(), o))
+	if o.Op == "AssumeRoleWithWebIdentity" && o.About.User.Subject != "" { // sign-ins are audited even if requests are not
+		r.refusals.Add(o.About.User.Subject, entryOf(r.o.Now(), o))
 	}
 	audited := r.o.Audited == trail.All || r.o.Audited == trail.Writes && o.About.Writes || byAdministrator(&o.About)
 	// Anonymous requests without a bucket come from health checks and scanners, and do not count as
@@ -173,9 +173,11 @@ func entryOf(began time.Time, o *webapi.Outcome) audit.Entry {
 	if a.From.Denial != nil {
 		e.Reason = a.From.Denial.Reason
 	}
-	if e.Subject = a.Subject; e.Subject == "" && a.Identity != nil {
-		e.Subject = session.SubjectOf(a.Identity.Token)
+	user := a.User
+	if user.Subject == "" && a.Identity != nil {
+		user = session.UserOf(a.Identity.Token)
 	}
+	e.Subject, e.Person = user.Subject, user.Person
 	if byAdministrator(a) {
 		e.Via = audit.ViaConsole
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hangar.example/hangar.git/services/gateway/internal/s3"
-	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/domain/policy"

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"hangar.example/hangar.git/services/internal/openid"
 )
 
 var base64URL = base64.RawURLEncoding.EncodeToString
@@ -46,11 +48,11 @@ func startProvider(t *testing.T, cacheControl string) *testProvider {
 }
 
 // signIn returns the error code and the message that a client gets, or "".
-func signIn(t *testing.T, o *OpenID, key, issuer, audience string) string {
+func signIn(t *testing.T, o *openid.Provider, key, issuer, audience string) string {
 	text := base64URL(fmt.Appendf(nil, `{"alg":"EdDSA","kid":%q}`, key)) + "." +
 		base64URL(fmt.Appendf(nil, `{"iss":%q,"aud":%q,"sub":"ann","exp":%d}`, issuer, audience, time.Now().Add(time.Hour).Unix()))
-	if _, err := o.verify(t.Context(), text+"."+base64URL(ed25519.Sign(signingKey(key), []byte(text)))); err != nil {
-		e := table.Describe(err)
+	if _, err := o.Verify(t.Context(), openid.Tokens{ID: text + "." + base64URL(ed25519.Sign(signingKey(key), []byte(text)))}); err != nil {
+		e := table.Describe(identityError(err))
 		return e.Name + ": " + e.Text()
 	}
 	return ""
@@ -59,7 +61,7 @@ func signIn(t *testing.T, o *OpenID, key, issuer, audience string) string {
 func TestWithdrawnSigningKeyExpires(t *testing.T) {
 	for header, age := range map[string]time.Duration{"": 5 * time.Minute, "max-age=86400": 5 * time.Minute, "public, max-age=30": 30 * time.Second, "no-store": 5 * time.Second} {
 		p, now := startProvider(t, header), time.Now()
-		o := &OpenID{Issuer: p.issuer, ClientID: "hangar", Now: func() time.Time { return now }}
+		o := &openid.Provider{Config: openid.Config{Issuer: p.issuer, ClientID: "hangar"}, Now: func() time.Time { return now }}
 		for i, step := range []struct {
 			wait                    time.Duration
 			published, signer, want string
@@ -86,11 +88,14 @@ func TestSignInErrorsNameTheCause(t *testing.T) {
 		warnings                           int
 	}{
 		{strings.TrimSuffix(p.issuer, "/"), p.issuer, "hangar", "issuer is misconfigured", 1},
+		{strings.TrimSuffix(p.issuer, "/"), p.issuer, "hangar", "trailing slash", 1},
+		{p.issuer + ".well-known/openid-configuration", p.issuer, "hangar", "must not end with", 1},
+		{strings.TrimPrefix(p.issuer, "http://"), p.issuer, "hangar", "does not begin with https://", 1},
 		{p.issuer + "realm", p.issuer, "hangar", "issuer is misconfigured", 1},
 		{p.issuer, p.issuer + "other", "hangar", "issuer (iss)", 0},
 		{p.issuer, p.issuer, "account", "audience (aud)", 0},
 	} {
-		o := &OpenID{Issuer: c.configured, ClientID: "hangar", Now: time.Now}
+		o := &openid.Provider{Config: openid.Config{Issuer: c.configured, ClientID: "hangar"}, Now: time.Now}
 		if got := signIn(t, o, "first", c.issuer, c.audience); !strings.Contains(got, c.want) || strings.Contains(got, "127.0.0.1") || len(o.Warnings()) != c.warnings {
 			t.Errorf("%+v: got %q with the warnings %q", c, got, o.Warnings())
 		}

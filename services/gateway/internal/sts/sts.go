@@ -1,6 +1,6 @@
 // Package sts implements the part of AWS's Security Token Service that SDKs call. The service
 // issues temporary credentials with at most the permissions of the calling access key. Users of an
-// OpenID Connect provider get credentials for an access key that their token names.
+// OpenID Connect provider get credentials for the access key or the policies that their token names.
 package sts
 
 import (
@@ -23,10 +23,12 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
-	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/services/internal/openid"
+	"hangar.example/hangar.git/services/internal/session"
+	"hangar.example/hangar.git/shared/cluster/adminapi"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/rows/audit"
@@ -53,14 +55,9 @@ var (
 type Options struct {
 	webapi.Options
 	// Provider authenticates users who have no access key. The field may be nil.
-	Provider Provider
-}
-
-// Provider verifies the tokens of an identity provider.
-type Provider interface {
-	// Keys returns the names or ids of the access keys that the bearer of a token may act as, and the
-	// token's subject. Errors: webapi.Error.
-	Keys(ctx context.Context, token string) (keys []string, subject string, err error)
+	Provider *openid.Provider
+	// Management stores the policies of such users.
+	Management adminapi.Management
 }
 
 // Service serves the STS API.
@@ -148,7 +145,7 @@ func (s *Service) serve(ctx context.Context, r *httpd.Request, out *webapi.Outco
 		return nil, err
 	}
 	if s.authenticated(&out.About, k); held != nil {
-		out.About.Subject = held.Subject
+		out.About.User = held.User
 	}
 	switch action := form.Get("Action"); action {
 	case "AssumeRole":
@@ -278,54 +275,6 @@ func (s *Service) sessionToken(r *httpd.Request, form url.Values, k *catalog.Key
 	return sessionToken{Namespace: namespace, Credentials: c, RequestID: r.ID}, nil
 }
 
-func (s *Service) assumeWithWebIdentity(ctx context.Context, r *httpd.Request, form url.Values, about *webapi.About) (any, error) {
-	if s.Provider == nil {
-		return nil, webapi.Fail(accessDenied, "No identity provider is configured: see HANGAR_OIDC_ISSUER.")
-	}
-	name, err := sessionName(form, "web-identity")
-	if err != nil {
-		return nil, err
-	}
-	keys, subject, err := s.Provider.Keys(ctx, form.Get("WebIdentityToken"))
-	if about.Subject = subject; err != nil {
-		return nil, err
-	}
-	k, err := s.chooseKey(keys, form.Get("RoleArn"))
-	if err != nil {
-		return nil, err
-	}
-	s.authenticated(about, k)
-	c, err := s.issue(form, k, nil, session.Grant{Name: name, Subject: subject}, roleLifetime)
-	if err != nil {
-		return nil, err
-	}
-	return webIdentity{
-		Namespace: namespace, Credentials: c, ARN: arnOf(k, &session.Token{Grant: session.Grant{Name: name}}), ID: k.ID + ":" + name,
-		Subject: subject, RequestID: r.ID,
-	}, nil
-}
-
-// chooseKey selects one of the access keys that the provider named: the one in the role ARN, or the
-// first if the ARN names no role.
-func (s *Service) chooseKey(keys []string, role string) (*catalog.Key, error) {
-	_, wanted, _ := strings.Cut(role, ":role/")
-	all, ok := s.View().(interface{ Keys() []*catalog.Key })
-	if !ok {
-		return nil, errors.New("the control state lists no keys")
-	}
-	for _, name := range keys {
-		for _, k := range all.Keys() {
-			if (k.ID == name || k.Name == name) && (wanted == "" || wanted == k.ID || wanted == k.Name) && k.Parent == "" && !k.Expired(s.Now()) {
-				return k, nil
-			}
-		}
-	}
-	if wanted != "" {
-		return nil, webapi.Fail(accessDenied, "The role %.200q is not one of the access keys that the identity provider names: %.200q.", wanted, keys)
-	}
-	return nil, webapi.Fail(accessDenied, "No access key matches the names from the identity provider: %.200q.", keys)
-}
-
 // sessionName validates and returns RoleSessionName. AWS requires the parameter, but MinIO's
 // clients omit it and get the default name.
 func sessionName(form url.Values, otherwise string) (string, error) {
@@ -369,7 +318,9 @@ func (s *Service) issue(form url.Values, k *catalog.Key, held *session.Token, g 
 		}
 	}
 	if held != nil {
-		if g.Subject = held.Subject; held.Policy != "" {
+		g.User = held.User
+		g.Record = held.Record
+		if held.Policy != "" {
 			return c, webapi.Fail(accessDenied, "Credentials with a session policy cannot be used to obtain other credentials")
 		}
 		if held.Expires.Before(g.Expires) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
-	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
+	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/rows/audit"
 	"hangar.example/hangar.git/shared/runtime/config"
@@ -26,8 +26,8 @@ type About struct {
 	// Identity is the signer, and Key the access key whose permissions applied.
 	Identity *sigv4.Identity
 	Key      *catalog.Key
-	// Subject is the OpenID Connect user, if Identity has no session token that names the user.
-	Subject string
+	// User is the OpenID Connect user, if Identity has no session token that names the user.
+	User session.User
 
 	// Bucket is the bucket that BucketName resolved to.
 	Bucket     *catalog.Bucket
@@ -79,7 +79,8 @@ func (o *Options) client(r *httpd.Request) netip.Addr {
 // OnBehalf returns a context that identifies the client's request to the admin service, for the
 // audit log.
 func (o *Options) OnBehalf(ctx context.Context, r *httpd.Request, operation string, id *sigv4.Identity) context.Context {
-	origin := audit.Origin{ID: r.ID, Operation: operation, Signer: id.KeyID, Subject: session.SubjectOf(id.Token), Agent: r.Header("User-Agent")}
+	user := session.UserOf(id.Token)
+	origin := audit.Origin{ID: r.ID, Operation: operation, Signer: id.KeyID, Subject: user.Subject, Person: user.Person, Agent: r.Header("User-Agent")}
 	if address := o.client(r); address.IsValid() {
 		origin.Address = address.String()
 	}

@@ -20,9 +20,9 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/fairshare"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/requesttrace"
-	"hangar.example/hangar.git/services/gateway/internal/session"
 	"hangar.example/hangar.git/services/gateway/internal/sigv4"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -149,6 +149,9 @@ func (o *Options) readSession(token string) (*session.Token, catalog.Secret, err
 		return invalid("the session token is malformed")
 	}
 	parent, err := access.Key(o.View(), t.Parent, o.Now())
+	if err == nil {
+		err = t.Record.Check(o.View(), o.Now())
+	}
 	if err != nil {
 		return invalid("temporary credentials: " + access.Reason(err))
 	}
@@ -174,6 +177,7 @@ func (o *Options) Who(id *sigv4.Identity) (who access.Who, err error) {
 		return who, err
 	}
 	who.KeyID, who.Secret, who.Until = t.Parent, origin.Text, t.Expires
+	who.Person = t.Record
 	if t.Policy != "" {
 		who.Limit, err = o.limit(o.View().Key(t.Parent), t.Policy)
 	}

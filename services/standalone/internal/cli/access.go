@@ -15,6 +15,7 @@ import (
 	"hangar.example/hangar.git/services/internal/cli/command"
 	"hangar.example/hangar.git/services/internal/cli/terminal"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
+	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 
 func accessCommand(c *command.CLI) *cobra.Command {
@@ -44,9 +45,9 @@ func accessCheck(c *command.CLI) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check KEY ACTION BUCKET[/OBJECT]", Short: "Simulate a request, and name the rule that decides it", Args: cobra.ExactArgs(3),
 		Long: `Simulate a request, and name the grants or statements that decide it. KEY may be
-anonymous. ACTION is a policy action such as s3:GetObject, or read, list, write,
-delete or administer. For a listing, OBJECT is the prefix. The exit code is 0 only
-if the request is allowed.`,
+anonymous, or the name of a single sign-on user. ACTION is a policy action such as
+s3:GetObject, or read, list, write, delete or administer. For a listing, OBJECT is
+the prefix. The exit code is 0 only if the request is allowed.`,
 		ValidArgsFunction: c.CompleteArgs(false, command.KeyNames, command.Words("read", "list", "write", "delete", "administer"), command.BucketNames),
 		Example:           "  hangar access check phone s3:PutObject photos/a.jpg\n  hangar access check anonymous read photos/a.jpg --condition aws:SourceIp=192.0.2.7",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -60,7 +61,7 @@ if the request is allowed.`,
 				in.Conditions[name] = append(in.Conditions[name], value)
 			}
 			if args[0] != adminv2.PrincipalAnonymous {
-				if in.AccessKeyID, err = c.FindKey(cmd, args[0]); err != nil {
+				if in.AccessKeyID, err = findKeyOrPerson(c, cmd, args[0]); err != nil {
 					return err
 				}
 			}
@@ -76,6 +77,17 @@ if the request is allowed.`,
 	}
 	cmd.Flags().StringArrayVar(&conditions, "condition", nil, "the value of a condition key, such as aws:SecureTransport=true (repeatable)")
 	return cmd
+}
+
+// findKeyOrPerson is like CLI.FindKey, and also accepts the plain name of a single sign-on user.
+func findKeyOrPerson(c *command.CLI, cmd *cobra.Command, word string) (string, error) {
+	id, err := c.FindKey(cmd, word)
+	if err != nil {
+		if id, missing := c.FindKey(cmd, catalog.PersonPrefix+word); missing == nil {
+			return id, nil
+		}
+	}
+	return id, err
 }
 
 func printDecision(p *terminal.Page, d adminv2.AccessDecision) {

@@ -120,7 +120,9 @@ func printEntry(p *terminal.Page, e *audit.Entry) {
 	if id := cmp.Or(e.Key, e.Token); id != "" && id != who {
 		who += " (" + id + ")"
 	}
-	if e.Subject != "" {
+	if e.Person != "" && e.Person != e.Subject {
+		who = "user " + e.Person + " (" + e.Subject + ") as " + who
+	} else if e.Subject != "" {
 		who = "user " + e.Subject + " as " + who
 	}
 	line, objects := []any{at, "  ", who, " from ", cmp.Or(e.Address, "?"), " by ", e.Via, "  ", terminal.Strong(e.Operation)}, e.Objects

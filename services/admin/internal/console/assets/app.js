@@ -1,6 +1,7 @@
 // The frame around the pages: who is signed in, where to go, and what is shown.
 import { el, fill, own, note } from './lib.js';
 import { icon } from './chart.js';
+import { providerCard, personMenu, restorePage } from './sso.js';
 
 const pages = [
   ['overview', 'Overview', 'GetClusterHealth'], ['buckets', 'Buckets', 'ListBuckets'], ['keys', 'Keys', 'ListKeys'], ['machines', 'Machines', 'ListMachines'],
@@ -69,7 +70,7 @@ function frame() {
   const menu = el('button', { class: 'menu', 'aria-expanded': 'false', onclick: () => menu.setAttribute('aria-expanded', nav.classList.toggle('open')) }, icon('menu'), 'Menu');
   const nav = el('nav', { 'aria-label': 'Pages' }, el('div', { class: 'bar-top' }, el('span', { class: 'brand' }, icon('brand'), 'Hangar'), menu),
     allowed().map(([p, title]) => { const a = el('a', { href: link(p) }, icon(p), title); a.dataset.page = p; return a; }),
-    el('div', { class: 'who' }, 'Signed in as ' + me.name, el('button', { class: 'plain', onclick: signOut }, 'Sign out')));
+    el('div', { class: 'who' }, 'Signed in as ' + (me.person || me.name), me.person && personMenu(me), el('button', { class: 'plain', onclick: signOut }, 'Sign out')));
   fill(document.body,
     el('a', { class: 'skip', href: '#main', onclick: (e) => { e.preventDefault(); document.querySelector('main h1')?.focus(); } }, 'Skip to content'),
     el('div', { class: 'shell' }, nav, el('main', { id: 'main' })));
@@ -83,10 +84,11 @@ async function signOut() {
   signIn();
 }
 
-function signIn() {
+async function signIn() {
   window.onhashchange = null;
   leave?.();
   leave = undefined;
+  const provider = await providerCard().catch(() => false); // the other ways to sign in must still work
   const token = el('input', { type: 'password', autocomplete: 'current-password', name: 'token', required: true });
   const id = el('input', { autocomplete: 'username', name: 'id', spellcheck: 'false', autocapitalize: 'off', required: true });
   const secret = el('input', { type: 'password', autocomplete: 'current-password', name: 'secret', required: true });
@@ -97,17 +99,18 @@ function signIn() {
       await begin();
     } catch (wrong) { note(wrong.message, true); }
   };
-  fill(document.body, el('main', { class: 'sign-in' }, el('h1', { class: 'brand' }, icon('brand'), 'Hangar'),
+  fill(document.body, el('main', { class: 'sign-in' }, el('h1', { class: 'brand' }, icon('brand'), 'Hangar'), provider,
     el('form', { class: 'card', onsubmit: enter(() => ({ accessKeyId: id.value.trim(), secretAccessKey: secret.value.trim() })) }, el('h2', {}, 'Your files'),
-      el('label', {}, 'Access key', id), el('label', {}, 'Secret key', secret), el('button', { class: 'first' }, 'Sign in')),
+      el('label', {}, 'Access key', id), el('label', {}, 'Secret key', secret), el('button', { class: !provider && 'first' }, 'Sign in')),
     el('form', { class: 'card', onsubmit: enter(() => ({ token: token.value.trim() })) }, el('h2', {}, 'Cluster administration'),
       el('label', {}, 'Admin token', token, el('span', { class: 'hint' }, 'Or run hangar console on the server to get a sign-in link.')), el('button', {}, 'Sign in'))));
   document.title = 'Sign in · Hangar';
-  id.focus();
+  (provider ? provider.querySelector('button') : id).focus();
 }
 
 async function begin() {
   me = await own('me');
+  if (me.person) restorePage();
   frame();
 }
 

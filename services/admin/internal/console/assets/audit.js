@@ -50,7 +50,7 @@ function row(e) {
   const objects = e.objects || [];
   const about = e.lost ? `${e.lost} entries were lost`
     : e.bucket ? e.bucket + (objects.length === 1 ? '/' + objects[0].key : objects.length ? `, ${objects.length} objects` : '') : [...new Set((e.changes || []).map((c) => c.record))].join(', ');
-  return [new Date(e.time).toLocaleString(), [e.subject && e.subject + ' as ', e.name || e.key || e.token || 'anonymous', e.address && el('span', { class: 'dim' }, ' ' + e.address)],
+  return [new Date(e.time).toLocaleString(), [e.subject && [el('span', { title: e.subject }, e.person || e.subject), ' as '], e.name || e.key || e.token || 'anonymous', e.address && el('span', { class: 'dim' }, ' ' + e.address)],
     [e.operation, e.error && [' ', el('span', { class: 'tag bad' }, e.error)]], about, el('button', { class: 'plain', 'aria-label': 'Details of ' + e.operation, onclick: () => details(e) }, 'Details')];
 }
 

@@ -1,5 +1,5 @@
 // Access keys, and what they may do.
-import { el, fill, get, post, ago, form, confirm, dialog, attempt, copy, note, named } from './lib.js';
+import { el, fill, get, post, ago, form, confirm, snippets, attempt, copy, note, named } from './lib.js';
 import { go, link, may, me } from './app.js';
 import { icon } from './chart.js';
 import { browse, bucketPage } from './list.js';
@@ -97,8 +97,7 @@ export async function secret(k, bucket = 'BUCKET', within = '') {
     ['rclone', shell`rclone config create hangar s3 provider=Other endpoint=${me.s3} region=${me.region} access_key_id=${id} secret_access_key=${key}\nrclone copy photos/ ${`hangar:${bucket}/${within}photos`}`],
     ['restic', variables + shell`\nrestic -r ${`s3:${me.s3}/${bucket}/${within}backup`} init`],
   ];
-  await dialog('Copy the secret key: it is shown only once', (close) => [shown.map(([title, text]) => el('section', {}, el('div', { class: 'row' }, el('h3', {}, title), el('span', { class: 'end' }, copy(text))), el('pre', { tabindex: 0 }, text))),
-    el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))], true);
+  await snippets('Copy the secret key: it is shown only once', shown);
 }
 
 async function one(place, id) {

@@ -61,7 +61,8 @@ export const consoleHeader = 'X-Hangar-Console';
 
 async function send(path, options) {
   try {
-    return await fetch(path, { ...options, headers: { [consoleHeader]: '1', ...options?.headers } });
+    // Under the page's own referrer policy, some browsers would send "Origin: null".
+    return await fetch(path, { ...options, referrerPolicy: 'same-origin', headers: { [consoleHeader]: '1', ...options?.headers } });
   } catch {
     throw new Failure('The admin service cannot be reached.', 0);
   }
@@ -265,6 +266,11 @@ export const form = (title, fields, action, submit, before) => dialog(title, (cl
 });
 
 export const copy = (text, what = 'Copy') => el('button', { type: 'button', onclick: () => attempt(() => copied(typeof text === 'function' ? text() : text), 'Copied.') }, what);
+
+// snippets shows [title, text] pairs to copy.
+export const snippets = (title, shown, introduction) => dialog(title, (close) => [introduction && el('p', {}, introduction),
+  shown.map(([name, text]) => el('section', {}, el('div', { class: 'row' }, el('h3', {}, name), el('span', { class: 'end' }, copy(text))), el('pre', { tabindex: 0 }, text))),
+  el('div', { class: 'row' }, el('button', { class: 'first', onclick: () => close() }, 'Done'))], true);
 
 // copied works without TLS too, where browsers hide the clipboard.
 async function copied(text) {

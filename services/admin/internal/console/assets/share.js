@@ -7,6 +7,7 @@ const lifetimes = [['3600', 'an hour'], ['86400', 'a day'], ['604800', 'a week']
 // dependence says which credential signs the link, and how to revoke the link.
 function dependence() {
   const single = 'To revoke the link, delete the file';
+  if (me.person) return [['you lose access. It lasts at most 12 hours from your sign-in.'], `${single}. Signing out does not revoke it.`];
   if (me.kind === 'key') return [['the signing key, ', named(me.name), ', is deleted or loses access.'], `${single}, or have the operator delete the key. That ends all links of the key.`];
   if (me.kind === 'token') return [['your admin token, ', named(me.name), ', is revoked or loses access.'], `${single}, or revoke the token on the Admin tokens page. That ends all links of the token, and your session.`];
   return [['the token ', named('file access of HANGAR_ADMIN_TOKEN'), ' is revoked.'], `${single}, or revoke that token on the Admin tokens page. That ends all links shared with the configured admin token; you stay signed in.`];

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/domain/fault"
 )
@@ -38,14 +39,22 @@ type Grant struct {
 	Generation int64 `json:"generation,omitempty"`
 	// Name is the session name that the client chose.
 	Name string `json:"name,omitempty"`
-	// Subject is the OpenID Connect user to whom the credentials were issued, if any.
-	Subject string `json:"subject,omitempty"`
+	User
+	// Record is set for an OpenID Connect user, except in tokens that earlier releases issued.
+	Record access.PersonRef `json:"record,omitzero"`
 	// Expires is truncated to whole seconds.
 	Expires time.Time `json:"expires"`
 	// Policy is the session policy, which restricts the parent's permissions. It may be empty.
 	Policy string `json:"policy,omitempty"`
 	// Unique is a random value that distinguishes otherwise identical sessions.
 	Unique []byte `json:"unique"`
+}
+
+// User is the OpenID Connect user to whom credentials were issued, if any.
+type User struct {
+	Subject string `json:"subject,omitempty"`
+	// Person is the user's name for display.
+	Person string `json:"person,omitempty"`
 }
 
 // Credentials are the temporary credentials that a client signs requests with.
@@ -105,14 +114,14 @@ func Read(text string) (*Token, error) {
 	return t, nil
 }
 
-// SubjectOf returns Grant.Subject of a token that was verified before, or "" if there is no token.
-func SubjectOf(token string) string {
+// UserOf returns Grant.User of a token that was verified before. The token may be empty.
+func UserOf(token string) User {
 	if token != "" {
 		if t, err := Read(token); err == nil {
-			return t.Subject
+			return t.User
 		}
 	}
-	return ""
+	return User{}
 }
 
 // Verify returns the token's access key id and secret. ok is false if the token was not signed with

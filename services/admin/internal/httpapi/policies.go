@@ -1,0 +1,27 @@
+package httpapi
+
+import (
+	"maps"
+	"slices"
+
+	"hangar.example/hangar.git/shared/cluster/adminv2"
+)
+
+func listPolicies(c call) (list []adminv2.NamedPolicy, _ error) {
+	all := c.s.ops.IAM.NamedPolicies()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list = append(list, adminv2.NamedPolicy{Name: name, Document: all[name].Text})
+	}
+	return list, nil
+}
+
+func setPolicy(c call, in adminv2.NamedPolicy) (nothing, error) {
+	if _, err := c.s.ops.IAM.ReadPolicy(c.ctx, in.Document); err != nil {
+		return nothing{}, invalid("policy: " + message(err))
+	}
+	return nothing{}, c.s.ops.IAM.SetPolicy(c.ctx, in.Name, in.Document)
+}
+
+func deletePolicy(c call, _ nothing) (nothing, error) {
+	return nothing{}, c.s.ops.IAM.DeletePolicy(c.ctx, c.Query("name"))
+}
