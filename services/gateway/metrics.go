@@ -3,6 +3,7 @@ package gateway
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -74,7 +75,10 @@ func (m *metrics) unregister() {
 }
 
 // traffic counts the requests and bytes of all APIs.
-type traffic struct{ requests, failed, in, out atomic.Int64 }
+type traffic struct{ requests, failed, in, out, timed, timedMicros atomic.Int64 }
+
+// maxTimedBytes is the body size above which a request's duration measures bandwidth, not latency.
+const maxTimedBytes = 1 << 20
 
 func (t *traffic) observe(o webapi.Outcome) {
 	t.requests.Add(1)
@@ -83,10 +87,19 @@ func (t *traffic) observe(o webapi.Outcome) {
 	}
 	t.in.Add(o.In)
 	t.out.Add(o.Out)
+
+	waits := strings.HasPrefix(o.Op, "Poll") || strings.HasPrefix(o.Op, "Listen")
+	if !waits && o.In+o.Out <= maxTimedBytes {
+		t.timed.Add(1)
+		t.timedMicros.Add(max(o.Took.Microseconds(), 0))
+	}
 }
 
 // Traffic returns the gateway's request and byte counts since its start.
 func (g *Gateway) Traffic() nodeapi.Traffic {
 	t := &g.traffic
-	return nodeapi.Traffic{Requests: t.requests.Load(), Failed: t.failed.Load(), BytesIn: t.in.Load(), BytesOut: t.out.Load()}
+	return nodeapi.Traffic{
+		Requests: t.requests.Load(), Failed: t.failed.Load(), BytesIn: t.in.Load(), BytesOut: t.out.Load(),
+		Timed: t.timed.Load(), TimedMicros: t.timedMicros.Load(),
+	}
 }

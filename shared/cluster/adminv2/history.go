@@ -15,6 +15,8 @@ type ClusterHistory struct {
 	FailedRequests []*int64 `json:"failedRequests" jsonschema:"requests with a status of 500 or above"`
 	BytesIn        []*int64 `json:"bytesIn" jsonschema:"bytes of request bodies"`
 	BytesOut       []*int64 `json:"bytesOut" jsonschema:"bytes of response bodies"`
+	TimedRequests  []*int64 `json:"timedRequests,omitempty" jsonschema:"requests with at most 1 MiB of content, except long polls"`
+	TimedMicros    []*int64 `json:"timedMicros,omitempty" jsonschema:"total duration of the timed requests, in microseconds"`
 	UsedBytes      []*int64 `json:"usedBytes" jsonschema:"disk usage of the nodes, including replicas"`
 	Objects        []*int64 `json:"objects" jsonschema:"for a zone or node, the replicas that it stores"`
 	StoredBytes    []*int64 `json:"storedBytes" jsonschema:"size of objects before replication; only for the whole cluster"`

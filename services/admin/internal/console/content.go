@@ -12,6 +12,13 @@ import (
 // ObjectTypeHeader holds the Content-Type that is stored with an object.
 const ObjectTypeHeader = "X-Hangar-Content-Type"
 
+// StoredPrefix precedes the names of StoredHeaders between the browser and the admin service, so that
+// a page can copy them to another object without their taking effect.
+const StoredPrefix = "X-Hangar-Stored-"
+
+// StoredHeaders are the standard headers besides Content-Type that S3 stores with an object.
+var StoredHeaders = []string{"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires"}
+
 const pdf = "application/pdf"
 
 // previewType matches the media types in which an object may be served from the console's origin.
@@ -32,6 +39,9 @@ func ResponseHeader(gateway http.Header, key, preview string) http.Header {
 	for name, values := range gateway {
 		if strings.HasPrefix(name, "X-Amz-") || slices.Contains(passedHeaders, name) {
 			h[name] = values
+		}
+		if slices.Contains(StoredHeaders, name) {
+			h[StoredPrefix+name] = values
 		}
 	}
 	h.Set(ObjectTypeHeader, gateway.Get("Content-Type"))

@@ -18,7 +18,7 @@ const (
 	// gaugeCarrySteps is the number of steps for which an offline node's last gauge value is carried
 	// forward.
 	gaugeCarrySteps = int(time.Hour / Step)
-	// maxPlaces bounds the number of nodes and gateways in the history, each of which takes 2 to 9 KB
+	// maxPlaces bounds the number of nodes and gateways in the history, each of which takes 2 to 14 KB
 	// of memory.
 	maxPlaces = 4000
 )
@@ -32,6 +32,9 @@ const (
 	Failed   Figure = "failed" // requests that failed with a server error
 	In       Figure = "in"     // body bytes received
 	Out      Figure = "out"    // body bytes sent
+
+	Timed       Figure = "timed"       // requests whose latency is measured
+	TimedMicros Figure = "timedMicros" // their total duration
 )
 
 // Gauges, which keep the last sample of a step.

@@ -24,6 +24,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/console"
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/services/admin/internal/sso"
+	"hangar.example/hangar.git/services/internal/access"
 	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 	"hangar.example/hangar.git/shared/cluster/catalog"
@@ -107,7 +108,10 @@ func (s *Server) console() {
 	s.app.Post(consolePath+"credentials", s.issueCredentials)
 	s.app.Get(consolePath+"me", s.me)
 	s.app.Post(consolePath+"sign", s.sign)
+	s.app.Get(consolePath+"permissions", s.permissions)
 	s.app.All(consolePath+"s3", s.forwardS3)
+	// Admin processes of release 1.1 drop If-Match and If-None-Match, but refuse this path.
+	s.app.All(consolePath+"s3-conditional", s.forwardS3)
 	s.app.Get(consolePath+"*", func(c *fiber.Ctx) error {
 		files, err := load()
 		if err != nil {
@@ -378,7 +382,10 @@ func foldersOf(v *control.View, k *catalog.Key) map[string][]string {
 	if len(parts) == 0 {
 		return nil
 	}
-	for b := range v.BucketsOf(k.ID, "") {
+	for b := range candidateBuckets(v, k) {
+		if v.Gives(k, b.Bucket.ID, "s3:ListBucket") && v.Gives(k, b.Bucket.ID, "s3:GetObject") {
+			continue
+		}
 		if prefixes := parts[b.Bucket.ID]; len(prefixes) > 0 && !slices.Contains(prefixes, "") && !b.Bucket.Keys[k.ID].Read {
 			folders[b.Name] = prefixes
 		}
@@ -402,7 +409,7 @@ func (s *Server) me(c *fiber.Ctx) error {
 	case console.ByKey:
 		me.Scope = nil
 		if k := v.Key(session.ID); k != nil {
-			me.Name, me.CreateBucket, me.Folders, me.Expiration = cmp.Or(k.Name, k.ID), k.AllowCreateBucket, foldersOf(v, k), k.Expiration
+			me.Name, me.CreateBucket, me.Folders, me.Expiration = cmp.Or(k.Name, k.ID), access.MayCreateBucket(k, "*"), foldersOf(v, k), k.Expiration
 		}
 	}
 	if p := v.Key(session.Person).Person(); p != nil {

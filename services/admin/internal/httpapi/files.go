@@ -23,7 +23,7 @@ import (
 )
 
 // forwardedHeaders are the headers of the browser's request that reach the gateway.
-var forwardedHeaders = []string{fiber.HeaderContentType, fiber.HeaderRange, fiber.HeaderUserAgent, console.ChecksumHeader}
+var forwardedHeaders = []string{fiber.HeaderContentType, fiber.HeaderRange, fiber.HeaderUserAgent, console.ChecksumHeader, fiber.HeaderIfMatch, fiber.HeaderIfNoneMatch}
 
 // expectAbove is the body size above which a request uses "Expect: 100-continue", so that the
 // gateway authorizes the request before the body is sent.
@@ -114,6 +114,11 @@ func (s *Server) s3Request(c *fiber.Ctx, credentials aws.Credentials, body *requ
 	}
 	for _, name := range forwardedHeaders {
 		if value := c.Get(name); value != "" {
+			r.Header.Set(name, value)
+		}
+	}
+	for _, name := range console.StoredHeaders {
+		if value := c.Get(console.StoredPrefix + name); value != "" {
 			r.Header.Set(name, value)
 		}
 	}

@@ -95,6 +95,7 @@ func DescribeDay(d history.Day, places []history.Place, rates map[string]reports
 	h := adminv2.ClusterHistory{
 		Begin: d.Begin.UTC(), StepSeconds: int(history.Step / time.Second), LastSeconds: d.Seconds,
 		Requests: known(history.Requests), FailedRequests: known(history.Failed), BytesIn: known(history.In), BytesOut: known(history.Out),
+		TimedRequests: known(history.Timed), TimedMicros: known(history.TimedMicros),
 		UsedBytes: known(history.Used), Objects: known(history.Objects), StoredBytes: known(history.Stored), Places: []adminv2.PlaceNow{},
 	}
 	for _, p := range places {

@@ -171,19 +171,6 @@ func ofQuota(have int64, quota *int64, format func(int64) string) string {
 	return fmt.Sprintf(" of a quota of %s, %.0f %%", format(*quota), 100*float64(have)/float64(*quota))
 }
 
-func bucketDelete(c *command.CLI) *cobra.Command {
-	return c.Dangerous(&cobra.Command{
-		Use: "delete BUCKET", Short: "Delete an empty bucket", Args: cobra.ExactArgs(1),
-		Example: "  hangar bucket delete photos\n  hangar bucket delete photos --yes",
-		RunE: command.On(c.FindBucket, func(cmd *cobra.Command, b adminv2.BucketInfo, args []string) error {
-			if err := c.Confirm(cmd, fmt.Sprintf("Delete the bucket %s and all its names?", args[0])); err != nil {
-				return err
-			}
-			return command.Report(c, cmd, adminclient.DeleteBucket.With("id", string(b.ID)), "The bucket "+args[0]+" is deleted")
-		}),
-	})
-}
-
 type bucketOp = adminclient.Op[adminv2.BucketInfo]
 
 func bucketPermission(c *command.CLI, use, alias string, op func(adminv2.PermissionBatch) bucketOp, short string) *cobra.Command {

@@ -47,7 +47,7 @@ func keyCreate(c *command.CLI) *cobra.Command {
 			if err := f.addPolicy(c, cmd, &in); err != nil {
 				return err
 			}
-			return command.Run(c, cmd, adminclient.CreateKey(in).WithAccess(), printKey)
+			return runNamingKey(c, cmd, adminclient.CreateKey(in).WithAccess())
 		},
 	}
 	cmd.Flags().BoolVar(&buckets, "create-bucket", false, "let the key create buckets")
@@ -63,7 +63,7 @@ func keyImport(c *command.CLI) *cobra.Command {
 		Example: "  hangar key import GK0123456789abcdef01234567 \"$SECRET\" --name phone",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in := adminv2.KeyImport{AccessKeyID: args[0], SecretAccessKey: args[1], Name: &name}
-			return command.Run(c, cmd, adminclient.ImportKey(in).WithAccess(), printKey)
+			return runNamingKey(c, cmd, adminclient.ImportKey(in).WithAccess())
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "imported", "name of the key")

@@ -1,11 +1,12 @@
 // Buckets: the list, and the settings of one bucket. objects.js shows its files.
-import { el, fill, get, post, s3, xml, textOf, bytes, count, ago, form, confirm, change, attempt, table, tile, copy, named, note, size, plural } from './lib.js';
+import { el, fill, get, post, s3, bytes, count, ago, form, confirm, change, attempt, table, tile, copy, named, note, size, plural } from './lib.js';
 import { go, link, may } from './app.js';
 import { icon } from './chart.js';
 import { replication } from './replication.js';
 import encryptionPage, { bucketEncryption } from './encryption.js';
 import { notifications } from './events.js';
-import { browse, bucketPage, mayReadFiles } from './list.js';
+import { browse, bucketPage, mayReadFiles, ownBuckets } from './list.js';
+import { deleteBucket } from './deletebucket.js';
 import { settings, documents, setting } from './settings.js';
 import { create as createKey, newKey, secret, label } from './keys.js';
 import { rewind } from './rewind.js';
@@ -31,12 +32,11 @@ const frame = (place, make, rows, empty) => fill(place, el('div', { class: 'head
 
 // mine lists the buckets that an access key may use, and the folders where it may not use all.
 async function mine(place, me) {
-  const doc = await xml(await s3({ method: 'GET', bucket: '' }));
-  const all = [...doc.querySelectorAll('Bucket')].map((b) => ({ name: textOf(b, 'Name'), created: textOf(b, 'CreationDate') }));
+  const all = await ownBuckets();
   const files = (b) => (me.folders?.[b.name] || ['']).map((f, i) => [i > 0 && ', ', el('a', { href: link('buckets', b.name, 'files', ...f ? [f] : []) }, f ? `${b.name}/${f}` : b.name)]);
   frame(place, me.createBucket && createOwn, all.length > 0 && browse('my buckets', all, { first: 0, found: (b) => [b.name, ...me.folders?.[b.name] || []], none: 'No matching bucket.',
-    columns: [{ title: 'Name', class: 'name', cell: files, by: (b) => b.name }, { title: 'Created', class: 'optional when', cell: (b) => ago(b.created), by: (b) => b.created }] }),
-  'This key has no access to a bucket yet. The operator of the cluster can grant access.');
+    columns: [{ title: 'Name', class: 'name', cell: files, by: (b) => b.name }, { title: 'Created', class: 'optional when', cell: (b) => b.created && ago(b.created), by: (b) => b.created }] }),
+  `${me.person ? 'You have' : 'This key has'} no access to a bucket yet. The operator of the cluster can grant access.`);
 }
 
 // access says who may use a bucket, shortly.
@@ -229,10 +229,7 @@ function called(b, id, me, again) {
   const drop = async () => {
     if (await confirm('Delete incomplete multipart uploads?', ['Uploads that began more than a day ago are deleted, even if a client still sends parts.'], 'Delete') && await attempt(() => post('CleanupIncompleteUploads', { bucketId: id, olderThanSecs: 86400 }), 'Incomplete uploads deleted.')) again();
   };
-  const end = async () => {
-    if (!await confirm('Delete the bucket?', [[named(nameOf(b)), ' has to be empty.'], 'Aliases and settings of the bucket are deleted too.'], 'Delete', true)) return;
-    await attempt(async () => { await post('DeleteBucket', undefined, { id }); go('buckets'); }, ['Bucket ', named(nameOf(b)), ' deleted.']);
-  };
+  const end = () => attempt(() => deleteBucket(id, nameOf(b)));
   return el('section', { class: 'card' }, el('h2', {}, 'Names and address'), el('dl', { class: 'facts' }, el('dt', {}, 'Aliases'), el('dd', {}, b.globalAliases.join(', ') || 'no global alias'), el('dt', {}, 'Address'), el('dd', {}, `${me.s3}/${nameOf(b)}`), el('dt', {}, 'ID'), el('dd', {}, b.id), el('dt', {}, 'Created'), el('dd', {}, ago(b.created))),
     el('div', { class: 'row' }, copy(shell`aws --endpoint-url ${me.s3} s3 ls s3://${nameOf(b)}/`, 'Copy an aws command'), may('AddBucketAlias') && el('button', { onclick: add }, 'Add an alias'), may('RemoveBucketAlias') && b.globalAliases.length > 1 && el('button', { onclick: remove }, 'Remove an alias'),
       may('CleanupIncompleteUploads') && b.unfinishedUploads > 0 && el('button', { onclick: drop }, 'Delete incomplete uploads'), may('DeleteBucket') && el('button', { class: 'danger end', onclick: end }, 'Delete bucket')));

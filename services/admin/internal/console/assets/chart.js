@@ -78,7 +78,7 @@ function round(n) {
 const clock = (time) => new Date(time).toLocaleTimeString([], { hour: '2-digit', minute: '2-digit', hour12: false });
 
 // chart draws lines of { name, values } over time. A pointer or the arrow keys read them.
-export function chart(title, lines, { begin, step, words }) {
+export function chart(title, lines, { begin, step, words, period = 'day' }) {
   const tones = lines.map((l, i) => l.tone || ['', 'second', 'third'][i]);
   const count = lines[0].values.length;
   const top = round(Math.max(...lines.map((l) => most(l.values))));
@@ -95,7 +95,7 @@ export function chart(title, lines, { begin, step, words }) {
   };
   const hide = () => { at.setAttribute('x1', -9); at.setAttribute('x2', -9); read.textContent = ''; };
   const peaks = lines.map((l) => { const m = most(l.values); return `${l.name} at most ${words(m)}${m ? ' at ' + clock(time(l.values.indexOf(m))) : ''}`; }).join('; ');
-  const drawing = svg('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img', tabindex: 0, 'aria-label': `${title} over the last day: ${peaks}. Use the arrow keys to read the values.` },
+  const drawing = svg('svg', { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img', tabindex: 0, 'aria-label': `${title} over the last ${period}: ${peaks}. Use the arrow keys to read the values.` },
     svg('line', { x1: 0, x2: width, y1: 0, y2: 0 }), svg('line', { x1: 0, x2: width, y1: height / 2, y2: height / 2 }),
     lines.map((l, i) => { const [line, area] = course(l.values, top); return [svg('path', { d: area, class: 'fill ' + tones[i] }), svg('path', { d: line, class: tones[i] })]; }), at);
   drawing.addEventListener('pointermove', (e) => { const r = drawing.getBoundingClientRect(); show(Math.round((e.clientX - r.left) / r.width * (count - 1))); });
@@ -107,5 +107,5 @@ export function chart(title, lines, { begin, step, words }) {
   });
   return el('figure', { class: 'chart' }, el('figcaption', {}, el('h2', {}, title), lines.length > 1 && lines.map((l, i) => el('span', { class: 'key small ' + tones[i] }, l.name)), read),
     el('div', { class: 'plot' }, drawing, el('div', { class: 'scale', 'aria-hidden': 'true' }, [top, top / 2, 0].map((v) => el('span', {}, words(v)))),
-      el('div', { class: 'times', 'aria-hidden': 'true' }, [0, 0.25, 0.5, 0.75].map((f) => el('span', {}, clock(time(f * count)))), el('span', {}, 'now'))));
+      el('div', { class: 'times', 'aria-hidden': 'true' }, [0, 0.25, 0.5, 0.75].map((f) => el('span', {}, clock(time(f * (count - 1))))), el('span', {}, 'now'))));
 }

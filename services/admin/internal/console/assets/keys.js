@@ -64,6 +64,13 @@ async function remove(id, name) {
 
 const until = (days) => new Date(Date.now() + days * 864e5).toISOString();
 
+// acceptsName asks before a key gets the name of another one. id is that of a key that is renamed.
+async function acceptsName(name, id) {
+  const other = may('ListKeys') && (await get('ListKeys')).find((k) => k.name === name && k.id !== id);
+  return !other || Boolean(await confirm('Another key has this name', [['The key ', other.id, ' is already named ', named(name), '.'],
+    'Commands then need the id, and a single sign-on claim with this name grants both keys.'], 'Use the name anyway'));
+}
+
 // create makes a key, for a bucket if one is given, and gives it once its secret was shown.
 export async function create(given) {
   const grants = may('AllowBucketKey');
@@ -73,6 +80,7 @@ export async function create(given) {
     buckets.length > 0 && ['read', 'Read', { type: 'checkbox', checked: true }, 'List and download.'], buckets.length > 0 && ['write', 'Write', { type: 'checkbox', checked: true }, 'Upload and delete.'],
     buckets.length > 0 && ['folder', 'Only this folder', { placeholder: 'incoming/', spellcheck: 'false', reads: policyFolder }, 'Empty for the whole bucket.'],
     ['days', 'Expires after days', { type: 'number', min: 1 }, 'Empty: never.'], !given && ['make', 'May create buckets', { type: 'checkbox' }]], 'Create', async (v) => {
+    if (!await acceptsName(v.name)) return false;
     const bucket = given || buckets.find((b) => b.id === v.bucket);
     const body = { name: v.name, allow: { createBucket: Boolean(v.make) } };
     if (v.days) body.expiration = until(v.days);
@@ -105,7 +113,7 @@ async function one(place, id) {
   const again = () => one(place, id);
   const name = nameOf(k);
   const update = async (body) => { await post('UpdateKey', body, { id }); note(['Key ', named(body.name || name), ' changed.']); again(); };
-  const rename = () => form('Rename the key', [['name', 'Name', { required: true, value: k.name }]], 'Rename', (v) => update({ name: v.name }));
+  const rename = () => form('Rename the key', [['name', 'Name', { required: true, value: k.name }]], 'Rename', async (v) => await acceptsName(v.name, id) && update({ name: v.name }));
   const daysLeft = k.expiration ? String(Math.max(0, Math.ceil((new Date(k.expiration) - Date.now()) / 864e5))) : '';
   const expire = () => form('Expiry', [['days', 'Days from now', { type: 'number', min: 0, value: daysLeft }, 'Empty: the key never expires.']], 'Save',
     (v) => v.days === daysLeft || update(v.days ? { expiration: until(v.days) } : { neverExpires: true }));

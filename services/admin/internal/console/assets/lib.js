@@ -53,7 +53,13 @@ export function redraw(e, ...children) {
 }
 
 export class Failure extends Error {
-  constructor(message, status, code) { super(message); this.status = status; this.code = code; }
+  // condition is the header of the S3 precondition that failed, if any.
+  constructor(message, status, code, condition) {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.condition = condition;
+  }
 }
 
 // consoleHeader proves that a request comes from the console: pages of other origins cannot send it.
@@ -84,14 +90,28 @@ export const post = (operation, body, query) =>
 export const own = (path, body) => ask('./' + path, body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) });
 
 // s3URL is the address of an S3 request at the console's own origin. The admin service signs the
-// request and forwards it to a gateway.
-export const s3URL = ({ bucket, key = '', query = {} }, more) => './s3?' + new URLSearchParams({ bucket, key, query: new URLSearchParams(query), ...more });
+// request and forwards it to a gateway. A conditional request fails at an admin process that would
+// ignore its preconditions.
+export const s3URL = ({ bucket, key = '', query = {}, conditional = false }, more) => (conditional ? './s3-conditional?' : './s3?') + new URLSearchParams({ bucket, key, query: new URLSearchParams(query), ...more });
 
 // s3 sends one S3 request, and returns its response.
 export async function s3(request, options) {
   const r = await send(s3URL(request), { method: request.method, ...options });
   if (!r.ok) throw refusal(r, await r.text());
   return r;
+}
+
+// s3Result returns the result element of a slow write, which can still fail after status 200.
+export async function s3Result(request, options) {
+  const r = await s3(request, options);
+  const text = (await r.text()).trim();
+  const root = new DOMParser().parseFromString(text, 'text/xml').documentElement;
+  if (root.localName.endsWith('Result') && !root.querySelector('parsererror')) return root;
+  if (root.localName !== 'Error') throw new Failure('The response is incomplete.', 0);
+
+  const failure = refusal(r, text);
+  failure.status = failure.code === 'InternalError' ? 500 : 400;
+  throw failure;
 }
 
 // refusal reads an error: JSON from the admin service, or XML from a gateway.
@@ -101,7 +121,7 @@ export function refusal({ status, statusText }, text) {
     return new Failure(e.message, status, e.code);
   }
   const doc = new DOMParser().parseFromString(text, 'text/xml');
-  return new Failure(doc.querySelector('Message')?.textContent || statusText || 'HTTP status ' + status, status, doc.querySelector('Code')?.textContent);
+  return new Failure(doc.querySelector('Message')?.textContent || statusText || 'HTTP status ' + status, status, doc.querySelector('Code')?.textContent, doc.querySelector('Condition')?.textContent);
 }
 
 export const xml = async (r) => new DOMParser().parseFromString(await r.text(), 'text/xml');

@@ -1,11 +1,26 @@
 // Lists that may be long: searched, sorted, and shown a page at a time. What costs something
 // to know of a row is asked for as it is shown.
-import { el, fill, redraw, count, table, attempt } from './lib.js';
+import { el, fill, redraw, count, table, attempt, get, own, s3, xml, textOf } from './lib.js';
 import { link, may, me } from './app.js';
 
 // The scope of an admin token gives access to files by these names. Gateways enforce it.
 export const mayReadFiles = () => me.kind === 'key' || may('ReadObjects') || may('GetKeyInfo');
-export const mayWriteFiles = () => me.kind === 'key' || may('WriteObjects') || may('GetKeyInfo');
+
+// ownBuckets lists the buckets of an access key. S3 omits those in which a policy grants only a
+// folder, and refuses the listing if there are no others.
+export async function ownBuckets() {
+  const doc = await s3({ method: 'GET', bucket: '' }).then(xml, async (e) => {
+    if (e.code !== 'AccessDenied') throw e;
+    await own('me'); // fails if the session has ended
+    return null;
+  });
+
+  const listed = [...doc?.querySelectorAll('Bucket') ?? []].map((b) => ({ name: textOf(b, 'Name'), created: textOf(b, 'CreationDate') }));
+  return listed.concat(Object.keys(me.folders ?? {}).filter((name) => !listed.some((b) => b.name === name)).map((name) => ({ name, created: '' })));
+}
+
+// bucketNames lists the buckets by the names that S3 requests of this session can use.
+export const bucketNames = async () => me.kind === 'key' ? (await ownBuckets()).map((b) => b.name) : (await get('ListBuckets')).map((b) => b.globalAliases[0] || b.id);
 
 // bucketPage is where the name of a bucket leads: to its files, or to its settings for a token without file access.
 export const bucketPage = (id) => mayReadFiles() ? link('buckets', id, 'files') : link('buckets', id);

@@ -1,7 +1,7 @@
 // One file: its preview, its details, and the actions on it.
 import { el, fill, s3, s3URL, xml, textOf, bytes, ago, form, confirm, change, dialog, attempt, note, named } from './lib.js';
 import { me } from './app.js';
-import { mayWriteFiles } from './list.js';
+import { transfer } from './move.js';
 import { share } from './share.js';
 import { history } from './versions.js';
 import { parseTags, tagLines } from './text.js';
@@ -107,32 +107,43 @@ function editLock(bucket, key, lock) {
 // remove deletes a file after asking, and says whether the file is gone.
 const remove = async (bucket, key) => await confirm('Delete the file?', [named(key)], 'Delete', true) && attempt(() => s3({ method: 'DELETE', bucket, key }), [named(nameOf(key)), ' deleted.']);
 
+const mayRename = (can, key) => ['GetObject', 'PutObject', 'DeleteObject'].every((action) => can.on(action, key));
+const rename = (folder, o) => attempt(() => transfer('Rename', folder, [o]));
+
 // actions are the buttons beside a file in a list.
-export const actions = (bucket, key, again) => [['Download', () => el('a', { href: fileURL(bucket, key), download: true }).click()], ['Share', () => share(bucket, key)],
-  mayWriteFiles() && ['Delete', async () => { if (await remove(bucket, key)) again(); }, 'plain bad']].filter(Boolean)
-  .map(([text, onclick, style = 'plain']) => el('button', { class: style, 'aria-label': `${text} ${nameOf(key)}`, onclick }, text));
+export function actions(folder, o) {
+  const { bucket, can, reload } = folder;
+  const { key } = o;
+  const button = (text, onclick, style = 'plain') => el('button', { class: style, 'aria-label': `${text} ${nameOf(key)}`, onclick }, text);
+
+  return [can.on('GetObject', key) && [button('Download', () => el('a', { href: fileURL(bucket, key), download: true }).click()), button('Share', () => share(bucket, key))],
+    mayRename(can, key) && button('Rename', () => rename(folder, o)),
+    can.on('DeleteObject', key) && button('Delete', async () => { if (await remove(bucket, key)) reload(); }, 'plain bad')];
+}
 
 // HEAD has no error body, so the status has to explain a failure.
 const unreadable = { 400: 'The file cannot be read here. It may be encrypted with a customer-provided key (SSE-C).', 403: 'You have no permission to read this file.', 404: 'The file no longer exists.' };
 
 // look opens the dialog of one file.
-export async function look(bucket, o, again, lockable) {
+export async function look(folder, o, lockable) {
+  const { bucket, can, reload: again } = folder;
   const name = nameOf(o.key);
   const head = await s3({ method: 'HEAD', bucket, key: o.key, query: { 'x-amz-checksum-mode': 'ENABLED' } }).catch((failure) => ({ failure }));
   const type = head.headers?.get('x-hangar-content-type') || '';
   const kind = kindOf(name, type);
   const facts = el('dl', { class: 'facts' });
-  const changer = (label, edit) => mayWriteFiles() && [' ', el('button', { class: 'plain', 'aria-label': label, onclick: async () => { if (await edit()) learn(); } }, 'Change')];
+  const changer = (label, needs, edit) => needs.some((action) => can.on(action, o.key)) && [' ', el('button', { class: 'plain', 'aria-label': label, onclick: async () => { if (await edit()) learn(); } }, 'Change')];
   const learn = async () => {
     const [tags, lock] = await Promise.all([tagsOf(bucket, o.key), lockable && lockOf(bucket, o.key)]);
     fill(facts, [['Size', bytes(o.size)], ['Modified', ago(o.modified)], ...head.failure ? [] : details(head.headers),
-      ['Tags', !tags ? 'cannot be read' : [tagLines(tags).join(', ') || 'none', changer('Change tags', () => editTags(bucket, o.key, tags))]],
-      lock && ['Object Lock', [locked(lock), changer('Change Object Lock', () => editLock(bucket, o.key, lock))]]].filter(Boolean).map(([title, value]) => [el('dt', {}, title), el('dd', {}, value)]));
+      ['Tags', !tags ? 'cannot be read' : [tagLines(tags).join(', ') || 'none', changer('Change tags', ['PutObjectTagging'], () => editTags(bucket, o.key, tags))]],
+      lock && ['Object Lock', [locked(lock), changer('Change Object Lock', ['PutObjectRetention', 'PutObjectLegalHold'], () => editLock(bucket, o.key, lock))]]].filter(Boolean).map(([title, value]) => [el('dt', {}, title), el('dd', {}, value)]));
   };
   await learn();
   await dialog(name, (close) => [head.failure ? el('p', { class: 'warn' }, unreadable[head.failure.status] || head.failure.message) : preview(bucket, o, kind, type), facts,
-    el('div', { class: 'row' }, el('a', { class: 'button first', href: fileURL(bucket, o.key), download: true }, 'Download'), el('button', { onclick: () => share(bucket, o.key) }, 'Share'),
-      el('button', { onclick: () => { close(); history(bucket, o.key, again); } }, 'Versions'),
-      mayWriteFiles() && el('button', { class: 'danger', onclick: async () => { if (await remove(bucket, o.key)) { close(); again(); } } }, 'Delete'),
+    el('div', { class: 'row' }, can.on('GetObject', o.key) && [el('a', { class: 'button first', href: fileURL(bucket, o.key), download: true }, 'Download'), el('button', { onclick: () => share(bucket, o.key) }, 'Share')],
+      mayRename(can, o.key) && el('button', { onclick: () => { close(); rename(folder, o); } }, 'Rename'),
+      can.on('ListBucketVersions', '') && el('button', { onclick: () => { close(); history(folder, o.key); } }, 'Versions'),
+      can.on('DeleteObject', o.key) && el('button', { class: 'danger', onclick: async () => { if (await remove(bucket, o.key)) { close(); again(); } } }, 'Delete'),
       el('button', { class: 'end', onclick: () => close() }, 'Close'))], true);
 }

@@ -1,44 +1,27 @@
 // The file browser of a bucket: folders, uploads, and actions on several files.
-import { el, fill, get, s3, xml, textOf, bytes, count, plural, ago, form, confirm, attempt } from './lib.js';
+import { el, fill, get, s3, bytes, count, plural, ago, form, confirm, attempt } from './lib.js';
 import { go, link, may } from './app.js';
 import { icon } from './chart.js';
 import { upload, dropped } from './upload.js';
-import { mayWriteFiles } from './list.js';
 import { pack } from './zip.js';
 import { deleted } from './versions.js';
 import { rewind } from './rewind.js';
 import { look, locks, kindOf, actions } from './look.js';
+import { FileTable } from './filetable.js';
+import { filesOf } from './listing.js';
+import { transfer } from './move.js';
+import { permissionsOf } from './permissions.js';
+import { folderSize } from './search.js';
 
-const pageSize = 200;
 const mostAtOnce = 20000; // files that are deleted, or packed, by one order
 const deletesAtOnce = 4;
 
-const decode = (t) => decodeURIComponent(t.replaceAll('+', ' '));
-
-// page lists what begins with a prefix: folders and files where there is a delimiter.
-async function page(bucket, prefix, delimiter, token) {
-  const query = { 'list-type': '2', prefix, 'max-keys': String(delimiter ? pageSize : 1000), 'encoding-type': 'url' };
-  if (delimiter) query.delimiter = delimiter;
-  if (token) query['continuation-token'] = token;
-  const doc = (await xml(await s3({ method: 'GET', bucket, query }))).documentElement;
-  return {
-    folders: [...doc.querySelectorAll('CommonPrefixes > Prefix')].map((p) => decode(p.textContent)),
-    files: [...doc.querySelectorAll('Contents')].map((c) => ({ key: decode(textOf(c, 'Key')), size: Number(textOf(c, 'Size')), modified: textOf(c, 'LastModified') })),
-    next: textOf(doc, 'IsTruncated') === 'true' ? textOf(doc, 'NextContinuationToken') : '',
-  };
-}
-
-// all are the files that were chosen, those in chosen folders included.
-async function all(bucket, chosen) {
-  const files = chosen.filter((o) => !o.folder);
-  for (const { key } of chosen.filter((o) => o.folder)) {
-    let next;
-    do {
-      const p = await page(bucket, key, '', next);
-      files.push(...p.files);
-      next = p.next;
-      if (files.length > mostAtOnce) throw new Error(`More than ${count(mostAtOnce)} files are selected. Use aws s3 with --recursive.`);
-    } while (next);
+// allFiles returns the selected files, including those in selected folders.
+async function allFiles(bucket, selection) {
+  const files = [];
+  for await (const page of filesOf(bucket, selection)) {
+    files.push(...page);
+    if (files.length > mostAtOnce) throw new Error(`More than ${count(mostAtOnce)} files are selected. Use aws s3 with --recursive.`);
   }
   return files;
 }
@@ -49,78 +32,99 @@ async function removeAll(bucket, files) {
   await Promise.all(Array.from({ length: deletesAtOnce }, worker));
 }
 
+async function remove({ bucket, reload }, selection) {
+  const files = await allFiles(bucket, selection);
+  if (!await confirm(`Delete ${plural(files.length, 'file')}?`, files.slice(0, 10).map((o) => o.key).concat(files.length > 10 ? `and ${count(files.length - 10)} more, ${bytes(files.reduce((n, o) => n + o.size, 0))} in all` : []), 'Delete', true)) return;
+  await attempt(() => removeAll(bucket, files), `${plural(files.length, 'file')} deleted.`);
+  await reload();
+}
+
+// selectionActions returns the buttons for the selected entries.
+function selectionActions(folder, selection) {
+  const { bucket, prefix, can } = folder;
+  if (selection.length === 0) return folderSize(bucket, prefix, 'Size of this folder');
+
+  const allowed = (action) => selection.every((entry) => can[entry.folder ? 'below' : 'on'](action, entry.key));
+  const button = (text, run, style) => el('button', { class: style, onclick: () => attempt(run) }, text);
+  const transferButton = (action) => button(action, () => transfer(action, folder, selection));
+  const archive = async () => pack((await allFiles(bucket, selection)).map((o) => ({ ...o, name: o.key.slice(prefix.length) })), bucket);
+
+  const copies = allowed('GetObject') && can.writesSomewhere;
+  const moves = copies && allowed('DeleteObject');
+  return [allowed('GetObject') && button('Download as ZIP', archive),
+    moves && selection.length === 1 && allowed('PutObject') && transferButton('Rename'), moves && transferButton('Move'), copies && transferButton('Copy'),
+    allowed('DeleteObject') && button('Delete', () => remove(folder, selection), 'danger')];
+}
+
+// acceptDrops passes files that are dropped on the page to send, until the signal is aborted.
+function acceptDrops(area, send, signal) {
+  const hasFiles = (e) => e.dataTransfer?.types.includes('Files');
+  document.addEventListener('dragover', (e) => {
+    if (!hasFiles(e)) return;
+    e.preventDefault();
+    area.classList.add('over');
+  }, { signal });
+  document.addEventListener('dragleave', (e) => {
+    if (!e.relatedTarget) area.classList.remove('over');
+  }, { signal });
+  document.addEventListener('drop', async (e) => {
+    if (!hasFiles(e)) return;
+    e.preventDefault();
+    area.classList.remove('over');
+    send(await dropped(e.dataTransfer));
+  }, { signal });
+}
+
 export default async function objects(place, id, prefix, me) {
   const folders = me.folders?.[id];
   if (folders && !folders.some((f) => prefix.startsWith(f))) { go('buckets', id, 'files', folders[0]); return undefined; } // the rest is not for this key
   const info = me.kind === 'key' ? { id, globalAliases: [id] } : await get('GetBucketInfo', { id });
   const bucket = info.globalAliases[0] || info.id;
-  const writes = mayWriteFiles();
-  const chosen = new Map();
-  const rows = el('tbody', {});
-  const more = el('button', { hidden: true, onclick: () => attempt(load) }, 'Show more');
-  const end = new IntersectionObserver(([e]) => { if (e.isIntersecting && !more.hidden) more.click(); }, { rootMargin: '600px' }); // whoever scrolls need not press it
-  const picked = el('div', { class: 'row' });
-  const every = el('input', { type: 'checkbox', 'aria-label': 'Select all that are shown', onchange: () => { for (const b of rows.querySelectorAll('input')) if (b.checked !== every.checked) b.click(); } });
-  const nothing = el('div', { class: 'empty', hidden: true });
-  const list = el('div', { class: 'wide' }, el('table', {}, el('thead', {}, el('tr', {}, el('th', { class: 'pick' }, every), el('th', { scope: 'col' }, 'Name'), el('th', { scope: 'col', class: 'number' }, 'Size'), el('th', { scope: 'col', class: 'optional number' }, 'Modified'), el('th', { scope: 'col', class: 'optional' }, el('span', { class: 'hide' }, 'Actions')))), rows));
-  let next = '';
-  let search = '';
-  let turn = 0;
-  let timer;
+  const can = await permissionsOf(bucket);
+  const writes = can.in('PutObject', prefix);
+  const lists = can.on('ListBucket', '') || !writes; // without any access, the gateway's error explains why
   let asked; // whether files can be locked: only a bucket's own key has to ask
   const lockable = () => info.settings ? Boolean(info.settings.objectLock) : asked ??= locks(bucket);
 
-  const pick = () => fill(picked, chosen.size > 0 && [el('strong', { 'aria-live': 'polite' }, chosen.size + ' selected'), el('button', { onclick: archive }, 'Download as ZIP'), writes && el('button', { class: 'danger', onclick: remove }, 'Delete')]);
-  const row = (o, name, what, size, when, buttons) => rows.append(el('tr', {}, el('td', { class: 'pick' }, el('input', { type: 'checkbox', 'aria-label': 'Select ' + name, onchange: (e) => { if (e.target.checked) chosen.set(o.key, o); else chosen.delete(o.key); pick(); } })),
-    el('td', { class: 'name' }, what), el('td', { class: 'number' }, size), el('td', { class: 'optional number dim' }, when), el('td', { class: 'optional does' }, buttons)));
-
-  const load = async () => {
-    const mine = turn;
-    more.hidden = true; // a second press would show the same page again
-    const p = await page(bucket, prefix + search, '/', next).catch((e) => { more.hidden = !next; throw e; });
-    if (mine !== turn) return;
-    for (const f of p.folders) row({ key: f, folder: true }, f.slice(prefix.length), el('span', { class: 'item' }, icon('folder'), el('a', { href: link('buckets', id, 'files', f) }, f.slice(prefix.length))), '', '');
-    for (const o of p.files.filter((f) => f.key !== prefix)) {
-      const name = o.key.slice(prefix.length);
-      row(o, name, el('span', { class: 'item' }, icon(kindOf(name).icon), el('button', { class: 'plain', onclick: async () => look(bucket, o, again, await lockable()) }, name)), bytes(o.size), ago(o.modified), actions(bucket, o.key, again));
-    }
-    next = p.next;
-    more.hidden = !next;
-    nothing.hidden = rows.childElementCount > 0;
-    list.hidden = !nothing.hidden;
-    fill(nothing, icon('up'), search ? el('p', {}, 'No name in this folder begins with this text.') : !writes ? el('p', {}, 'No files yet.') : [el('p', {}, 'No files yet. Drop files or folders anywhere on this page.'), el('button', { class: 'first', onclick: () => choose(false) }, 'Choose files')]);
+  const reload = async () => {
+    if (!place.isConnected || !lists) return;
+    await table.reload();
+    if (document.activeElement === document.body) place.querySelector('h1').focus({ preventScroll: true }); // the focused row is gone
   };
-  const again = async () => { turn++; next = ''; fill(rows); chosen.clear(); every.checked = false; pick(); await load();
-    if (document.activeElement === document.body) place.querySelector('h1').focus({ preventScroll: true }); // what somebody was on is gone
+  const folder = { bucket, prefix, can, reload };
+  const send = (files) => attempt(async () => { if (files.length && await upload(bucket, prefix, files)) await reload(); });
+  const choose = (directory) => { const i = el('input', { type: 'file', multiple: true, webkitdirectory: directory, onchange: () => send([...i.files].map((f) => ({ file: f, path: f.webkitRelativePath || f.name }))) }); i.click(); };
+
+  const cells = (o) => {
+    const name = o.key.slice(prefix.length);
+    if (o.folder) return [el('span', { class: 'item' }, icon('folder'), el('a', { href: link('buckets', id, 'files', o.key) }, name)), folderSize(bucket, o.key, 'Calculate', 'Calculate the size of ' + name)];
+    return [el('span', { class: 'item' }, icon(kindOf(name).icon), el('button', { class: 'plain', onclick: async () => look(folder, o, await lockable()) }, name)), bytes(o.size), ago(o.modified), actions(folder, o)];
   };
-
-  const remove = () => attempt(async () => {
-    const files = await all(bucket, [...chosen.values()]);
-    if (!await confirm(`Delete ${plural(files.length, 'file')}?`, files.slice(0, 10).map((o) => o.key).concat(files.length > 10 ? `and ${count(files.length - 10)} more, ${bytes(files.reduce((n, o) => n + o.size, 0))} in all` : []), 'Delete', true)) return;
-    await attempt(() => removeAll(bucket, files), `${plural(files.length, 'file')} deleted.`);
-    await again();
-  });
-  const archive = () => attempt(async () => pack((await all(bucket, [...chosen.values()])).map((o) => ({ ...o, name: o.key.slice(prefix.length) })), bucket));
-  const send = async (files) => { if (files.length && await upload(bucket, prefix, files) && place.isConnected) attempt(again); };
-  const choose = (folder) => { const i = el('input', { type: 'file', multiple: true, webkitdirectory: folder, onchange: () => send([...i.files].map((f) => ({ file: f, path: f.webkitRelativePath || f.name }))) }); i.click(); };
-
-  const area = el('div', { class: 'drop card' }, el('div', { class: 'tools' }, el('input', { type: 'search', placeholder: 'Name begins with', 'aria-label': 'Search by the beginning of the name', oninput: (e) => { search = e.target.value; clearTimeout(timer); timer = setTimeout(() => attempt(again), 250); } }), picked), list, nothing, more);
-  const over = (e) => { if (e.dataTransfer?.types.includes('Files')) { e.preventDefault(); area.classList.add('over'); } };
-  const out = (e) => { if (!e.relatedTarget) area.classList.remove('over'); };
-  const drop = async (e) => { if (!e.dataTransfer?.types.includes('Files')) return; e.preventDefault(); area.classList.remove('over'); send(await dropped(e.dataTransfer)); };
-  document.addEventListener('dragover', over);
-  document.addEventListener('dragleave', out);
-  document.addEventListener('drop', drop);
+  const empty = () => [icon('up'), !writes ? el('p', {}, 'No files yet.') : [el('p', {}, lists ? 'No files yet.' : 'You may upload files here, but not list them.', ' Drop files or folders anywhere on this page.'), el('button', { class: 'first', onclick: () => choose(false) }, 'Choose files')]];
+  const table = new FileTable(bucket, prefix, { cells, empty, actions: (selection) => selectionActions(folder, selection) });
+  const area = lists ? table.element : el('div', { class: 'drop card empty' }, empty());
 
   const parts = prefix.split('/').slice(0, -1);
   const crumb = (at, name) => !folders || folders.some((f) => at.startsWith(f)) ? el('a', { href: link('buckets', id, 'files', ...at ? [at] : []) }, name) : name;
   fill(place, el('p', { class: 'path' }, el('a', { href: link('buckets') }, 'Buckets'), ' / ', crumb('', bucket),
     parts.map((p, i) => [' / ', crumb(parts.slice(0, i + 1).join('/') + '/', p || '(no name)')])),
-  el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), writes && el('button', { onclick: async () => {
+  el('div', { class: 'head' }, el('h1', {}, parts.at(-1) || bucket), el('span', { class: 'end row' }, me.kind !== 'key' && !prefix && el('a', { class: 'button', href: link('buckets', id) }, 'Settings'), can.below('PutObject', prefix) && el('button', { onclick: async () => {
     const v = await form('New folder', [['name', 'Name', { required: true }, 'A folder exists as long as it holds a file.']], 'Open');
     if (v) go('buckets', id, 'files', prefix + v.name.replace(/\/+$/, '') + '/');
-  } }, 'New folder'), el('button', { onclick: () => deleted(bucket, prefix, again) }, 'Deleted files'), me.kind !== 'key' && may('RewindBucket') && el('button', { onclick: () => rewind(id, bucket, prefix, again) }, 'Rewind'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
-  await load();
-  end.observe(more);
-  return () => { end.disconnect(); document.removeEventListener('dragover', over); document.removeEventListener('dragleave', out); document.removeEventListener('drop', drop); };
+  } }, 'New folder'), can.on('ListBucketVersions', '') && can.below('DeleteObjectVersion', prefix) && el('button', { onclick: () => deleted(bucket, prefix, reload) }, 'Deleted files'),
+  may('RewindBucket') && el('button', { onclick: () => rewind(id, bucket, prefix, reload) }, 'Rewind'), writes && [el('button', { onclick: () => choose(true) }, 'Upload a folder'), el('button', { class: 'first', onclick: () => choose(false) }, 'Upload files')])), area);
+
+  const listeners = new AbortController();
+  const leave = () => {
+    listeners.abort();
+    table.close();
+  };
+  if (writes) acceptDrops(area, send, listeners.signal);
+  try {
+    if (lists) await table.reload();
+  } catch (e) {
+    leave();
+    throw e;
+  }
+  return leave;
 }

@@ -1,9 +1,13 @@
 // Uploads: several files at a time, large ones as multipart uploads. An interrupted upload resumes,
 // also after the page was closed: when the same file is chosen again, only missing parts are sent.
-import { Failure, el, fill, consoleHeader, s3URL, refusal, xml, textOf, bytes, plural, span, note, s3 } from './lib.js';
+import { Failure, consoleHeader, s3URL, refusal, xml, textOf, bytes, plural, span, note, s3, s3Result } from './lib.js';
 import { sum } from './crc.js';
+import { runJob } from './job.js';
+import { overwriteGuard } from './overwrite.js';
+import { permissionsOf } from './permissions.js';
 
 const partBytes = 16 * 1024 * 1024;
+const checkFirstBytes = 64 * 1024; // a larger file is not sent only to learn that its name is taken
 const atOnce = 3; // files, and parts of one
 const patience = 20; // attempts; the last ones come half a minute apart
 const permanent = [501, 507]; // server errors that a retry does not fix: not implemented, disk full
@@ -48,14 +52,14 @@ async function steadily(what, signal, lost) {
 }
 
 // put sends a piece with its sum, which S3 holds it against, and tells how far it is.
-async function put(ask, body, type, told, signal) {
+async function put(ask, body, headers, told, signal) {
   const crc = await sum(body);
   return steadily(() => new Promise((resolve, reject) => {
     signal.throwIfAborted();
     const r = new XMLHttpRequest();
     r.open('PUT', s3URL(ask));
     r.setRequestHeader(consoleHeader, '1');
-    if (type) r.setRequestHeader('Content-Type', type);
+    for (const [name, value] of Object.entries(headers)) r.setRequestHeader(name, value);
     r.setRequestHeader('x-amz-checksum-crc32', crc);
     r.upload.onprogress = (e) => told(e.loaded);
     r.onload = () => r.status < 300 ? resolve({ tag: r.getResponseHeader('ETag'), crc }) : reject(refusal(r, r.responseText));
@@ -87,9 +91,21 @@ async function parts(bucket, key, uploadId) {
   }
 }
 
-async function one(bucket, key, file, told, signal) {
+// exists is false if in doubt, because the upload itself is conditional too.
+const exists = (bucket, key) => s3({ method: 'HEAD', bucket, key }).then(() => true, () => false);
+
+// abandon aborts the multipart upload of a file, if one has begun.
+async function abandon(bucket, key, uploadId) {
+  if (!uploadId) return;
+  memory.drop(bucket, key);
+  await s3({ method: 'DELETE', bucket, key, query: { uploadId } }).catch(() => null); // a lifecycle rule takes what is left
+}
+
+async function one(bucket, key, file, conditions, told, signal) {
+  const conditional = 'If-None-Match' in conditions;
+  if (conditional && file.size > checkFirstBytes && await exists(bucket, key)) throw new Failure('The file exists.', 412, 'PreconditionFailed', 'If-None-Match');
   if (file.size <= partBytes) {
-    await put({ method: 'PUT', bucket, key }, file, file.type, told, signal);
+    await put({ method: 'PUT', bucket, key, conditional }, file, { ...conditions, ...file.type && { 'Content-Type': file.type } }, told, signal);
     return;
   }
   const size = Math.max(partBytes, Math.ceil(file.size / 9000));
@@ -109,27 +125,18 @@ async function one(bucket, key, file, told, signal) {
       const piece = file.slice(i * size, (i + 1) * size);
       const tell = (n, cut) => { sent[i] = n; told(sent.reduce((a, b) => a + (b || 0), 0), cut); };
       const is = have.get(i + 1);
-      arrived[i] = is?.size === piece.size ? is : await put({ method: 'PUT', bucket, key, query: { uploadId, partNumber: String(i + 1) } }, piece, '', tell, signal);
+      arrived[i] = is?.size === piece.size ? is : await put({ method: 'PUT', bucket, key, query: { uploadId, partNumber: String(i + 1) } }, piece, {}, tell, signal);
       tell(piece.size);
     }
   };
   try {
     await Promise.all(Array.from({ length: atOnce }, worker));
   } catch (e) {
-    if (signal.aborted) { // by somebody who does not want it
-      memory.drop(bucket, key);
-      await s3({ method: 'DELETE', bucket, key, query: { uploadId } }).catch(() => null); // a lifecycle rule takes what is left
-    }
+    if (signal.aborted) await abandon(bucket, key, uploadId);
     throw e;
   }
   const body = '<CompleteMultipartUpload>' + arrived.map((p, i) => `<Part><PartNumber>${i + 1}</PartNumber><ETag>${p.tag.replaceAll('"', '')}</ETag><ChecksumCRC32>${p.crc}</ChecksumCRC32></Part>`).join('') + '</CompleteMultipartUpload>';
-  await steadily(async () => {
-    const r = await s3({ method: 'POST', bucket, key, query: { uploadId } }, { body });
-    const text = await r.text();
-    if (!text.includes('<Error>')) return;
-    const e = refusal(r, text); // S3 may report an error after status 200
-    throw new Failure(e.message, e.code === 'InternalError' ? 500 : 400, e.code);
-  }, signal);
+  await steadily(() => s3Result({ method: 'POST', bucket, key, query: { uploadId }, conditional }, { body, headers: conditions }), signal);
   memory.drop(bucket, key);
 }
 
@@ -137,46 +144,42 @@ async function one(bucket, key, file, told, signal) {
 // meanwhile: a box in the corner says how far it is.
 export async function upload(bucket, prefix, files) {
   const total = files.reduce((n, f) => n + f.file.size, 0);
-  const stop = new AbortController();
-  const bar = el('progress', { max: Math.max(total, 1), value: 0, 'aria-label': 'Sent' });
-  const what = el('div', { class: 'name' }, 'Starting…');
-  const far = el('div', { class: 'dim small' });
-  const box = el('section', { class: 'card uploads', 'aria-label': 'Upload' }, el('div', { class: 'row' }, el('strong', {}, `Uploading ${plural(files.length, 'file')}`), el('button', { class: 'plain end', onclick: () => stop.abort() }, 'Stop')), what, bar, far);
-  const stay = (e) => { e.preventDefault(); e.returnValue = ''; }; // browsers then ask before they leave
+  const guard = overwriteGuard((await permissionsOf(bucket)).versioned, files.length > 1);
   const failed = [];
   const under = new Map(); // bytes sent, by file that is under way
   const began = Date.now();
   let done = 0;
   let arrived = 0;
   let next = 0;
-  document.body.append(box);
-  addEventListener('beforeunload', stay);
-  const worker = async () => {
-    while (next < files.length && !stop.signal.aborted) {
+  let skipped = 0;
+  const worker = async (signal, show) => {
+    while (next < files.length && !signal.aborted) {
       const { file, path } = files[next++];
       const told = (n, cut) => {
         under.set(path, n);
         const sent = done + [...under.values()].reduce((a, b) => a + b, 0);
         const left = (total - sent) * (Date.now() - began) / Math.max(sent, 1) / 1000;
-        bar.value = sent;
-        fill(what, cut ? `${cut.status ? cut.message : 'The connection was lost.'} Retrying…` : path);
-        fill(far, `${bytes(sent)} of ${bytes(total)}${sent > 0 && left > 5 ? ', ' + span(left) + ' left' : ''}`);
+        show(cut ? `${cut.status ? cut.message : 'The connection was lost.'} Retrying…` : path,
+          `${bytes(sent)} of ${bytes(total)}${sent > 0 && left > 5 ? ', ' + span(left) + ' left' : ''}`, sent / total);
       };
       told(0);
       try {
-        await one(bucket, prefix + path, file, told, stop.signal);
-        arrived++;
+        const key = prefix + path;
+        if (await guard(key, (conditions) => one(bucket, key, file, conditions, told, signal))) {
+          arrived++;
+        } else {
+          skipped++;
+          await abandon(bucket, key, memory.get(bucket, key, file));
+        }
       } catch (e) {
-        if (!stop.signal.aborted) failed.push(path + ': ' + e.message);
+        if (!signal.aborted) failed.push(path + ': ' + e.message);
       }
       under.delete(path);
       done += file.size;
     }
   };
-  await Promise.all(Array.from({ length: Math.min(atOnce, files.length) }, worker));
-  removeEventListener('beforeunload', stay);
-  box.remove();
+  await runJob(`Uploading ${plural(files.length, 'file')}`, (signal, show) => Promise.all(Array.from({ length: atOnce }, () => worker(signal, show))));
   for (const f of failed.slice(0, 5)) note(f, true);
-  if (arrived) note(`${arrived} of ${files.length} uploaded.`);
+  if (arrived || skipped) note(`${arrived} of ${files.length} uploaded${skipped ? `, ${skipped} skipped` : ''}.`);
   return arrived > 0;
 }

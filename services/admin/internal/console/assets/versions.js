@@ -1,5 +1,5 @@
 // Old versions and deleted files of a versioned bucket, and how to restore them.
-import { el, fill, s3, s3URL, xml, textOf, bytes, plural, note, dialog, attempt, named } from './lib.js';
+import { el, fill, s3, s3Result, s3URL, xml, textOf, bytes, plural, note, dialog, attempt, named } from './lib.js';
 import { me } from './app.js';
 
 const pageSize = 500;
@@ -31,7 +31,7 @@ const path = (bucket, key) => '/' + [bucket, ...key.split('/')].map(encodeURICom
 
 // history shows the versions of one object. The one that is brought back becomes a new one,
 // so that nothing is lost by it.
-export async function history(bucket, key, again) {
+export async function history({ bucket, can, reload: again }, key) {
   const all = [];
   const ok = await attempt(async () => {
     await list(bucket, key, (v) => { if (v.key === key) all.push(v); return v.key === key && all.length < pageSize; });
@@ -39,12 +39,12 @@ export async function history(bucket, key, again) {
   });
   if (!ok) return;
   const back = async (v, close) => {
-    const done = await attempt(() => s3({ method: 'PUT', bucket, key, query: { 'x-amz-copy-source': `${path(bucket, key)}?versionId=${v.id}` } }), ['The version of ', named(key), ` from ${dateTime(v.modified)} is restored.`]);
+    const done = await attempt(() => s3Result({ method: 'PUT', bucket, key, query: { 'x-amz-copy-source': `${path(bucket, key)}?versionId=${v.id}` } }), ['The version of ', named(key), ` from ${dateTime(v.modified)} is restored.`]);
     if (done) { close(); again(); }
   };
   const row = (v, close) => el('tr', {}, el('td', {}, dateTime(v.modified)), el('td', { class: 'number' }, v.marker ? 'deleted' : bytes(v.size)),
-    el('td', {}, !v.marker && el('a', { href: s3URL({ bucket, key, query: { versionId: v.id } }, { token: me.urlToken }), download: true }, 'Download')),
-    el('td', {}, v.latest ? 'current' : !v.marker && el('button', { class: 'plain', onclick: () => back(v, close) }, 'Restore')));
+    el('td', {}, !v.marker && can.on('GetObjectVersion', key) && el('a', { href: s3URL({ bucket, key, query: { versionId: v.id } }, { token: me.urlToken }), download: true }, 'Download')),
+    el('td', {}, v.latest ? 'current' : !v.marker && can.on('PutObject', key) && el('button', { class: 'plain', onclick: () => back(v, close) }, 'Restore')));
   await dialog('Versions', (close) => [
     el('div', { class: 'wide' }, el('table', {}, el('tbody', {}, all.map((v) => row(v, close))))),
     el('p', { class: 'dim' }, all.length < 2 && 'The file has no older version. Buckets keep old versions once Versioning is on.', all.length === pageSize && `The newest ${pageSize} versions are shown.`),

@@ -1,0 +1,186 @@
+// The table of the file browser, with its search field, its order and its selection.
+import { el, fill, attempt } from './lib.js';
+import { listPage, covers } from './listing.js';
+import { Scan } from './search.js';
+
+const pageSize = 200;
+const typingPause = 250; // milliseconds
+const redrawInterval = 1000; // milliseconds, during a scan
+
+const columns = [
+  { sort: 'name', title: 'Name', style: 'name', directions: ['A to Z', 'Z to A'] },
+  { sort: 'size', title: 'Size', style: 'number', directions: ['smallest first', 'largest first'] },
+  { sort: 'modified', title: 'Modified', style: 'optional number', directions: ['oldest first', 'newest first'] },
+];
+
+// FileTable pages through a folder in S3's order, until a search or another order needs a Scan.
+export class FileTable {
+  view = { search: '', sort: '', descending: false };
+  selected = new Map();
+  shown = new Map(); // table rows by key
+  requests = new AbortController();
+  token = '';
+  timer = 0;
+
+  rows = el('tbody', {});
+  toolbar = el('div', { class: 'row' });
+  status = el('p', { class: 'dim small', hidden: true });
+  nothing = el('div', { class: 'empty', hidden: true });
+  more = el('button', { hidden: true, onclick: () => attempt(() => this.nextPage()) }, 'Show more');
+  selectAll = el('input', { type: 'checkbox', 'aria-label': 'Select all that are shown', onchange: () => this.selectShown() });
+  heads = columns.map(({ sort, title, style }) => el('th', { scope: 'col', class: style },
+    el('button', { class: 'plain sorts', onclick: () => this.sortBy(sort, this.view.sort === sort ? !this.view.descending : sort !== 'name') }, title)));
+
+  table = el('div', { class: 'wide' }, el('table', {}, el('thead', {}, el('tr', {}, el('td', { class: 'pick' }, this.selectAll), this.heads,
+    el('th', { scope: 'col', class: 'optional' }, el('span', { class: 'hide' }, 'Actions')))), this.rows));
+
+  // A phone does not show all columns.
+  sortMenu = el('select', { class: 'phone', 'aria-label': 'Sort by', onchange: (e) => this.sortBy(columns[e.target.selectedIndex >> 1].sort, e.target.selectedIndex % 2 === 1) },
+    columns.map((c) => c.directions.map((direction) => el('option', {}, `${c.title}, ${direction}`))));
+
+  scrolling = new IntersectionObserver(([end]) => {
+    if (end.isIntersecting && !this.more.hidden) this.more.click();
+  }, { rootMargin: '600px' });
+
+  // content has the functions cells(entry), actions(selection) and empty(), which return elements.
+  constructor(bucket, prefix, content) {
+    this.bucket = bucket;
+    this.prefix = prefix;
+    this.content = content;
+
+    const search = el('input', { type: 'search', placeholder: 'Search, also in subfolders', 'aria-label': 'Search by any part of the name', oninput: (e) => this.searchFor(e.target.value) });
+    this.element = el('div', { class: 'drop card' }, el('div', { class: 'tools' }, search, this.sortMenu, this.toolbar), this.status, this.table, this.nothing, this.more);
+    this.scrolling.observe(this.more);
+  }
+
+  close() {
+    clearTimeout(this.timer);
+    this.requests.abort();
+    this.scrolling.disconnect();
+  }
+
+  searchFor(text) {
+    this.view.search = text.trim();
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => attempt(() => this.reload()), typingPause);
+  }
+
+  sortBy(sort, descending) {
+    const index = columns.findIndex((c) => c.sort === sort);
+    for (const head of this.heads) head.removeAttribute('aria-sort');
+    this.heads[index].setAttribute('aria-sort', descending ? 'descending' : 'ascending');
+    this.sortMenu.selectedIndex = 2 * index + Number(descending);
+
+    Object.assign(this.view, { sort, descending });
+    attempt(() => this.reload());
+  }
+
+  async reload() {
+    this.requests.abort();
+    this.requests = new AbortController();
+    this.token = '';
+    this.selected.clear();
+    this.shown.clear();
+    this.selectAll.checked = false;
+    this.showSelection();
+    fill(this.rows);
+    for (const part of [this.status, this.nothing, this.more]) part.hidden = true;
+
+    if (this.view.search || this.view.sort) await this.runScan(new Scan(this.bucket, this.prefix, { ...this.view, sort: this.view.sort || 'name' }));
+    else await this.nextPage();
+  }
+
+  async nextPage() {
+    const { signal } = this.requests;
+    this.more.hidden = true; // a second press would show the same page again
+    try {
+      const page = await listPage(this.bucket, this.prefix, { delimiter: '/', token: this.token, limit: pageSize, signal });
+      signal.throwIfAborted();
+      this.rows.append(...page.entries.filter((entry) => entry.key !== this.prefix).map((entry) => this.rowOf(entry)));
+      this.token = page.next;
+      this.showIfEmpty(this.content.empty());
+    } catch (e) {
+      if (!signal.aborted) throw e;
+    } finally {
+      if (!signal.aborted) this.more.hidden = !this.token;
+    }
+  }
+
+  async runScan(scan) {
+    const requests = new AbortController();
+    this.requests = requests;
+    const progress = el('span', {});
+    fill(this.status, el('button', { onclick: () => requests.abort() }, 'Stop'), scan.search ? ' Searching… ' : ' Sorting… ', progress).hidden = false;
+
+    let drawn = 0;
+    let failure = '';
+    try {
+      await scan.run(requests.signal, () => {
+        requests.signal.throwIfAborted();
+        fill(progress, 'So far: ', scan.summary());
+        if (Date.now() - drawn < redrawInterval) return;
+        drawn = Date.now();
+        this.showResults(scan.results);
+      });
+    } catch (e) {
+      failure = requests.signal.aborted ? 'Stopped' : `Failed (${e.message})`;
+    }
+    if (this.requests !== requests) return; // another view has replaced this one
+
+    this.showResults(scan.results);
+    fill(this.status, !scan.complete && [el('button', { onclick: () => this.runScan(scan) }, 'Continue'), el('span', { class: 'warn' }, ` ${failure}, so the result is partial. `)],
+      el('span', { role: 'alert' }, scan.summary()));
+    if (scan.complete) this.showIfEmpty(scan.search ? el('p', {}, 'No name in this folder or its subfolders contains this text.') : this.content.empty());
+  }
+
+  // showResults reuses the rows that stay, and drops the others from the selection.
+  showResults(entries) {
+    const rows = entries.map((entry) => this.rowOf(entry));
+    this.table.hidden = false;
+    if (rows.every((row, i) => row === this.rows.children[i])) return;
+
+    this.rows.replaceChildren(...rows);
+    for (const [key, row] of this.shown) {
+      if (row.parentNode) continue;
+      this.shown.delete(key);
+      this.selected.delete(key);
+    }
+    this.showSelection();
+  }
+
+  showIfEmpty(message) {
+    this.table.hidden = this.shown.size === 0;
+    fill(this.nothing, message).hidden = this.shown.size > 0;
+  }
+
+  rowOf(entry) {
+    if (this.shown.has(entry.key)) return this.shown.get(entry.key);
+
+    const select = (e) => {
+      if (e.target.checked) this.selected.set(entry.key, entry);
+      else this.selected.delete(entry.key);
+      if (e.bubbles) this.showSelection();
+    };
+    const [name, size, modified, buttons] = this.content.cells(entry);
+    const row = el('tr', {}, el('td', { class: 'pick' }, el('input', { type: 'checkbox', 'aria-label': 'Select ' + entry.key.slice(this.prefix.length), onchange: select })),
+      el('td', { class: 'name' }, name), el('td', { class: 'number' }, size), el('td', { class: 'optional number dim' }, modified), el('td', { class: 'optional does' }, buttons));
+    this.shown.set(entry.key, row);
+    return row;
+  }
+
+  // selectShown sends events that do not bubble, so that the toolbar is drawn only once.
+  selectShown() {
+    for (const box of this.rows.querySelectorAll('input')) {
+      box.checked = this.selectAll.checked;
+      box.dispatchEvent(new Event('change'));
+    }
+    this.showSelection();
+  }
+
+  showSelection() {
+    // Search results can include both a folder and its content.
+    const all = [...this.selected.values()];
+    const selection = this.status.hidden ? all : all.filter((entry) => !all.some((other) => other !== entry && covers(other, entry.key)));
+    fill(this.toolbar, all.length > 0 && el('strong', { 'aria-live': 'polite' }, all.length + ' selected'), this.content.actions(selection));
+  }
+}

@@ -1,0 +1,49 @@
+// Object listings. A folder may hold millions of objects, so callers keep only a page at a time.
+import { s3, xml, textOf } from './lib.js';
+
+const decode = (text) => decodeURIComponent(text.replaceAll('+', ' '));
+
+// listPage returns the entries that begin with a prefix, and the token of the next page, if any.
+// With a delimiter, subfolders are entries too.
+export async function listPage(bucket, prefix, { delimiter = '', token = '', limit = 1000, signal = undefined }) {
+  const query = { 'list-type': '2', prefix, 'max-keys': String(limit), 'encoding-type': 'url', ...delimiter && { delimiter }, ...token && { 'continuation-token': token } };
+  const doc = (await xml(await s3({ method: 'GET', bucket, query }, { signal }))).documentElement;
+  if (doc.localName !== 'ListBucketResult' || doc.querySelector('parsererror')) throw new Error('The listing is incomplete. Try again.');
+
+  const folders = [...doc.querySelectorAll('CommonPrefixes > Prefix')].map((p) => ({ key: decode(p.textContent), folder: true, size: 0, modified: '' }));
+  const files = [...doc.querySelectorAll('Contents')].map((c) => ({
+    key: decode(textOf(c, 'Key')), folder: false, size: Number(textOf(c, 'Size')), modified: textOf(c, 'LastModified'), etag: textOf(c, 'ETag'),
+  }));
+  return { entries: [...folders, ...files], next: textOf(doc, 'IsTruncated') === 'true' ? textOf(doc, 'NextContinuationToken') : '' };
+}
+
+// filesOf yields the selected files and the files in the selected folders, a page at a time.
+export async function* filesOf(bucket, selection, signal) {
+  yield selection.filter((entry) => !entry.folder);
+
+  for (const { key } of selection.filter((entry) => entry.folder)) {
+    let token = '';
+    do {
+      const page = await listPage(bucket, key, { token, signal });
+      yield page.entries;
+      token = page.next;
+    } while (token);
+  }
+}
+
+// measure counts the files and bytes of a selection, and reports the sums after each page.
+export async function measure(bucket, selection, signal, report) {
+  const total = { files: 0, bytes: 0 };
+  for await (const files of filesOf(bucket, selection, signal)) {
+    total.files += files.length;
+    total.bytes += files.reduce((sum, file) => sum + file.size, 0);
+    report(total);
+  }
+  return total;
+}
+
+// covers reports whether a key is the given file, or is in the given folder.
+export const covers = (entry, key) => entry.folder ? key.startsWith(entry.key) : key === entry.key;
+
+// parentOf returns the folder of a file or folder.
+export const parentOf = (key) => key.slice(0, key.slice(0, -1).lastIndexOf('/') + 1);
