@@ -67,6 +67,8 @@ type Who struct {
 	Until time.Time
 	// Child is the key that signed, if that is one which acts as another: as KeyID.
 	Child Child
+	// Person is set for the temporary credentials of an OpenID Connect user.
+	Person PersonRef
 }
 
 // Child is an access key that acts as another one, by its id and the secret that its
@@ -94,6 +96,9 @@ func (w *Who) standing(v Directory, now time.Time) (s standing, err error) {
 	}
 	if !w.Until.IsZero() && !now.Before(w.Until) {
 		return s, WithReason(fault.Wrap(fault.NotFound, ErrNoSuchKey, "the session has ended"), "the temporary credentials have expired")
+	}
+	if err := w.Person.Check(v, now); err != nil {
+		return s, err
 	}
 	s.limit, s.until = w.Limit, w.Until
 	signer, secret := s.key, cmp.Or(w.Secret, s.key.Secret)

@@ -8,7 +8,7 @@ import (
 
 	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/services/gateway/internal/objects"
-	"hangar.example/hangar.git/services/gateway/internal/session"
+	"hangar.example/hangar.git/services/internal/session"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 )
 

@@ -107,7 +107,11 @@ func updateKey(c *command.CLI, cmd *cobra.Command, word string, in adminv2.KeyCh
 	if err != nil {
 		return err
 	}
-	return command.Run(c, cmd, adminclient.UpdateKey(in).With("id", id).WithAccess(), printKey)
+	op := adminclient.UpdateKey(in).With("id", id).WithAccess()
+	if in.Name != nil {
+		return runNamingKey(c, cmd, op)
+	}
+	return command.Run(c, cmd, op, printKey)
 }
 
 func keyRename(c *command.CLI) *cobra.Command {

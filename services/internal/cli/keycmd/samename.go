@@ -31,5 +31,5 @@ func runNamingKey(c *command.CLI, cmd *cobra.Command, op adminclient.Op[adminv2.
 	if i >= 0 && k.Name != "" {
 		warnings.Line("Warning: the key ", all[i].ID, " is also named ", k.Name, ", so commands need the id. To tell them apart: hangar key rename ", k.AccessKeyID, " NAME")
 	}
-	return warnings.Err()
+	return warnings.Flush()
 }
