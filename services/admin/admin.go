@@ -26,6 +26,8 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/ops/buckets"
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
 	"hangar.example/hangar.git/services/admin/internal/ops/setup"
+	"hangar.example/hangar.git/services/admin/internal/sso"
+	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
@@ -68,6 +70,9 @@ type Config struct {
 
 	Audit Audit
 
+	OIDC        openid.Config
+	OIDCConsole openid.ConsoleConfig
+
 	Alerts alerts.Config
 
 	ZoneLimits allowance.Limits `env:"HANGAR_ZONE_LIMITS" desc:"Bandwidth limits for background work by zone, such as: attic 5Mbit 01-06=40Mbit; office 50Mbit. They are applied at each start, as with hangar zone limit"`
@@ -94,7 +99,7 @@ func (c *Config) Validate() error {
 		return err
 	}
 	_, err := alerts.New(c.Alerts)
-	return cmp.Or(err, c.ACME.Validate(), c.certificate(nil).Validate())
+	return cmp.Or(err, c.OIDC.Validate(), c.OIDCConsole.Validate(), c.ACME.Validate(), c.certificate(nil).Validate())
 }
 
 func (c *Config) certificate(log *slog.Logger) certificate.Files {
@@ -172,6 +177,7 @@ type Service struct {
 	// notify sends events; nil without targets.
 	notify *notify.Sender
 	alerts *alerts.Sender
+	sso    *sso.Service // nil without an identity provider
 	http   *httpapi.Server
 	ready  chan struct{}
 	addr   net.Addr // set before ready is closed
@@ -227,8 +233,9 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 	s.auditor = s.newAuditor()
 	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)
 	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})
+	s.sso = s.newSSO()
 	s.http = httpapi.New(httpapi.Options{
-		Ops: s.ops, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
+		Ops: s.ops, SSO: s.sso, Day: s.day, Alerts: s.alerts, Auditor: s.auditor, Proxies: cfg.Audit.Proxies, AdminToken: cfg.Token, MetricsToken: cfg.MetricsToken, S3RootDomain: cfg.S3RootDomain, PublicS3: cfg.PublicS3, Registry: deps.Registry, Health: deps.Health, Log: deps.Log,
 	})
 	return s, nil
 }
@@ -252,7 +259,7 @@ func (s *Service) Buckets() adminapi.Buckets {
 
 // Management is the same for calls of MinIO's admin API.
 func (s *Service) Management() adminapi.Management {
-	return s.auditor.Management(minioapi.API{Ops: s.ops})
+	return s.sso.Management(s.auditor.Management(minioapi.API{Ops: s.ops}))
 }
 
 // ConsolePath is the path of a link that signs in at the console once.

@@ -29,6 +29,7 @@ import (
 	"hangar.example/hangar.git/services/gateway/internal/watch"
 	"hangar.example/hangar.git/services/gateway/internal/webapi"
 	"hangar.example/hangar.git/services/internal/access"
+	"hangar.example/hangar.git/services/internal/openid"
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/cluster/acmecert"
 	"hangar.example/hangar.git/shared/cluster/adminapi"
@@ -84,14 +85,15 @@ type Config struct {
 	TrustedProxies config.Networks `env:"HANGAR_TRUSTED_PROXIES" desc:"Addresses and ranges of your proxies, comma separated. Policies then use the client address and protocol from X-Forwarded-For and X-Forwarded-Proto"`
 	ProxyTLS       string          `env:"HANGAR_PROXY_TLS_HEADER" desc:"Header in which trusted proxies report the client's TLS version, for policies with s3:TlsVersion. The proxies must overwrite any value that a client sends"`
 	BehindTLS      bool            `env:"HANGAR_BEHIND_TLS" envDefault:"false" desc:"Set this if a proxy terminates TLS for all S3 and K2V clients. Requests that need a secure connection (SSE-C) are then accepted over plain HTTP"`
-	OIDCIssuer     string          `env:"HANGAR_OIDC_ISSUER" desc:"Address of an OpenID Connect provider whose users get temporary credentials (AssumeRoleWithWebIdentity)"`
+	OIDCIssuer     string          `env:"HANGAR_OIDC_ISSUER" desc:"Issuer URL of an OpenID Connect provider, for single sign-on in the console and for AssumeRoleWithWebIdentity. Set the HANGAR_OIDC_ settings on gateways and admin processes"`
 	OIDCClient     string          `env:"HANGAR_OIDC_CLIENT_ID" desc:"Client id for which the provider issues tokens"`
-	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets"`
-	AuditRequests  trail.Audited   `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Client requests to record in the audit log: off, writes or all"`
-	AuditTargets   []string        `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that receive the audit log, comma separated. Set it on gateways and admin processes"`
-	BucketLogAfter time.Duration   `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway buffers a bucket's access log before it writes a log object, from 1s to 1h. A crash loses the buffered lines"`
-	ReadMemory     config.Bytes    `env:"HANGAR_READ_MEMORY" envDefault:"67108864" desc:"Memory for data that is read ahead from block nodes, in bytes or as 64MiB"`
-	SpoolDir       string          `env:"HANGAR_SPOOL_DIR" desc:"Directory for encrypted temporary files that hold one block for each slow client while memory is scarce; empty: the data directory of hangar server, or else the temporary directory of the system"`
+	OIDCClaim      string          `env:"HANGAR_OIDC_CLAIM" envDefault:"policy" desc:"Claim in the tokens that contains the names or ids of the access keys whose permissions a user gets; off: none"`
+	OIDC           openid.Options
+	AuditRequests  trail.Audited `env:"HANGAR_AUDIT_REQUESTS" envDefault:"off" desc:"Client requests to record in the audit log: off, writes or all"`
+	AuditTargets   []string      `env:"HANGAR_AUDIT_TARGETS" desc:"Names of the targets in HANGAR_EVENT_TARGETS that receive the audit log, comma separated. Set it on gateways and admin processes"`
+	BucketLogAfter time.Duration `env:"HANGAR_BUCKET_LOG_AFTER" envDefault:"60s" desc:"How long a gateway buffers a bucket's access log before it writes a log object, from 1s to 1h. A crash loses the buffered lines"`
+	ReadMemory     config.Bytes  `env:"HANGAR_READ_MEMORY" envDefault:"67108864" desc:"Memory for data that is read ahead from block nodes, in bytes or as 64MiB"`
+	SpoolDir       string        `env:"HANGAR_SPOOL_DIR" desc:"Directory for encrypted temporary files that hold one block for each slow client while memory is scarce; empty: the data directory of hangar server, or else the temporary directory of the system"`
 
 	RequestsOnly bool        `env:"HANGAR_GATEWAY_REQUESTS_ONLY" envDefault:"false" desc:"Serve requests only, and leave bucket replication, re-encryption and the daily sweep to other gateways. At least one gateway must run without this"`
 	Window       work.Window `env:"HANGAR_MAINTENANCE_WINDOW" envDefault:"03:00" desc:"Local time of day at which daily and less frequent maintenance starts, such as scrubs, so that idle disks can spin down for the rest of the day. off: at any time"`
@@ -120,8 +122,6 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_BUCKET_LOG_AFTER must be between 1s and 1h")
 	case c.Grace < 0:
 		return errors.New("HANGAR_S3_GRACE must not be less than 0s")
-	case c.OIDCIssuer != "" && c.OIDCClient == "":
-		return errors.New("HANGAR_OIDC_ISSUER needs HANGAR_OIDC_CLIENT_ID: tokens for other clients are not accepted")
 	case c.Drain < 0 || c.Drain > maxDrain:
 		return fmt.Errorf("HANGAR_S3_DRAIN must be between 0s and %s", maxDrain)
 	case c.BlockBytes < 64<<10 || c.BlockBytes > blockapi.MaxBlockBytes:
@@ -132,7 +132,11 @@ func (c *Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.ACMEHTTPAddr); err != nil && c.ACMEHTTPAddr != "" {
 		return fmt.Errorf("HANGAR_ACME_HTTP_ADDR: %q is not an address such as :80", c.ACMEHTTPAddr)
 	}
-	return cmp.Or(c.ACME.Validate(), c.certificate(nil).Validate())
+	return cmp.Or(c.openID().Validate(), c.ACME.Validate(), c.certificate(nil).Validate())
+}
+
+func (c *Config) openID() *openid.Config {
+	return &openid.Config{Issuer: c.OIDCIssuer, ClientID: c.OIDCClient, KeyClaim: c.OIDCClaim, Options: c.OIDC}
 }
 
 // maxDrain leaves room within the time that a part of a process has to stop.

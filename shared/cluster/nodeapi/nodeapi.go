@@ -127,6 +127,9 @@ type Traffic struct {
 	// BytesIn and BytesOut are those of bodies, received and sent.
 	BytesIn  int64 `json:"bytesIn"`
 	BytesOut int64 `json:"bytesOut"`
+	// Timed counts the small requests whose latency is measured, and TimedMicros sums their durations.
+	Timed       int64 `json:"timed,omitempty"`
+	TimedMicros int64 `json:"timedMicros,omitempty"`
 }
 
 // Directory is one of the directories in which a node keeps data.

@@ -83,7 +83,7 @@ var differences = []difference{
 		withPolicy(anna, call("PUT", "/shared/tagged", "", "x", "X-Amz-Tagging", "a=b"), rule("Allow", "s3:*", "*"), rule("Deny", "s3:PutObjectTagging", "*"))},
 	{"Policies", "Only statements that name `admin:` actions grant admin commands. `\"Action\": \"*\"` and `NotAction` allow S3 alone.",
 		withPolicy(anna, call("GET", adminAPI+"groups", "", ""), statement{Effect: "Allow", NotAction: []string{"s3:PutObject"}, Resource: []string{"arn:aws:s3:::*"}})},
-	{"Policies", "The condition keys `jwt:…` and `ldap:…` never have a value. A policy is refused if that would widen it, as in a `Deny`. `aws:groups` is refused too.",
+	{"Policies", "The condition keys `jwt:…` have a value only for single sign-on users, and `ldap:…` never. A policy is refused if a missing value would widen it, as in a `Deny`. `aws:groups` is refused too.",
 		statusOf(root, call("PUT", adminAPI+"add-canned-policy", "name=syntax", policy(rule("Deny", "s3:GetObject", "*").when("StringEquals", "jwt:sub", "x"))))},
 	{"Policies", "A user without any policy gets 404, not 403, for a bucket that does not exist.", statusOf(user{"bert", "bert-password"}, call("HEAD", "/missing", "", ""))},
 	{"Policies", "Service accounts cannot get temporary credentials or make further service accounts for a user who is no administrator. Temporary credentials, and service accounts with a policy of their own, cannot use `mc admin`.",

@@ -114,6 +114,7 @@ func operations() []operation {
 		newest(read("GetBucketInfo", tagBucket, "One bucket.", getBucketInfo, findByID, findByAlias, findByName)),
 		auditBody(write("CreateBucket", tagBucket, "Creates a bucket.", createBucket)),
 		auditBody(write("UpdateBucket", tagBucket, "Changes settings of a bucket.", onBucket(idParam, updateBucket), idParam)),
+		auditBody(slow(write("EmptyBucket", tagBucket, "Permanently deletes a page of object versions, except locked ones. Also needs the scopes ReadObjects and WriteObjects. An extension.", emptyBucket))),
 		write("DeleteBucket", tagBucket, "Deletes a bucket, which must be empty, and its aliases.", onBucket(idParam, deleteBucket), idParam),
 		auditBody(slow(write("CleanupIncompleteUploads", tagBucket, "Aborts old incomplete multipart uploads.", cleanupIncompleteUploads))),
 		read("InspectObject", tagBucket, "The stored versions and blocks of an object.", inspectObject, inBucket, ofKey),

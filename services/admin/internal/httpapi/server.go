@@ -27,6 +27,7 @@ import (
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/controlplane"
 	"hangar.example/hangar.git/services/admin/internal/ops/reports"
+	"hangar.example/hangar.git/services/admin/internal/sso"
 	"hangar.example/hangar.git/shared/runtime/config"
 	"hangar.example/hangar.git/shared/runtime/telemetry"
 	"hangar.example/hangar.git/shared/wire/httpdeadline"
@@ -58,6 +59,8 @@ const HeaderUsage = "X-Hangar-Usage"
 // Options are what a Server is made from.
 type Options struct {
 	Ops *controlplane.Plane
+	// SSO is nil without an identity provider.
+	SSO *sso.Service
 	// Day remembers the last day; required.
 	Day *reports.Recorder
 	// Alerts sends test alerts; required.
@@ -85,6 +88,7 @@ type Options struct {
 type Server struct {
 	app          *fiber.App
 	ops          *controlplane.Plane
+	sso          *sso.Service
 	day          *reports.Recorder
 	alerts       *alerts.Sender
 	auditor      *auditor.Auditor
@@ -108,6 +112,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{
 		ops:        o.Ops,
+		sso:        o.SSO,
 		day:        o.Day,
 		alerts:     o.Alerts,
 		auditor:    o.Auditor,

@@ -106,6 +106,7 @@ func read(args, environ []string, stored Stored) (*Start, error) {
 		}
 	}
 	r.certificates()
+	r.singleSignOn()
 	if err := cmp.Or(r.masterKey(), r.defaultBuckets(), r.eventTargets()); err != nil {
 		return nil, err
 	}

@@ -50,6 +50,8 @@ page:consistency() {
 
 page:console() { start; }
 
+page:sso() { start; }
+
 page:encryption() {
 	leave VAULT 'needs Vault or OpenBao'
 	leave 'vault ' 'needs Vault or OpenBao'

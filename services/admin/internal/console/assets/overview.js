@@ -1,5 +1,5 @@
 // Is everything well, and if not, what to do; what the cluster does now and did in the last day.
-import { el, fill, redraw, get, bytes, count, plural, ago, tile } from './lib.js';
+import { el, fill, redraw, get, bytes, count, plural, ago, span, tile } from './lib.js';
 import { link, may } from './app.js';
 import { icon, disk, spark, chart } from './chart.js';
 import { lastBackup } from './backup.js';
@@ -56,36 +56,56 @@ const flow = (n) => n >= 10 || n === 0 ? count(Math.round(n)) : n.toFixed(1);
 const last = (values) => values.reduce((a, b) => b ?? a, null);
 const sum = (values) => values.reduce((a, b) => a + (b ?? 0), 0);
 
-// day shows the course of the last day, of all or of a part.
-function day(h, scope) {
+// lastHour cuts the history of a day down to its last hour.
+function lastHour(h) {
+  const skipped = h.requests.length - 1 - 3600 / h.stepSeconds;
+  const series = Object.entries(h).filter(([name, values]) => name !== 'places' && Array.isArray(values)).map(([name, values]) => [name, values.slice(skipped)]);
+  return { ...h, ...Object.fromEntries(series), begin: Date.parse(h.begin) + 1000 * skipped * h.stepSeconds };
+}
+
+function latency({ timedRequests = [], timedMicros = [] }, time) {
+  const words = (micros) => flow(micros / 1000) + ' ms';
+  const values = timedRequests.map((n, i) => n ? timedMicros[i] / n : null);
+  return values.length > 0 && el('div', { class: 'card' }, chart('Latency', [{ name: 'mean', values }], { ...time, words }),
+    el('p', { class: 'dim small' }, sum(timedRequests) ? `Requests of up to 1 MiB took ${words(sum(timedMicros) / sum(timedRequests))} on average` : 'No requests of up to 1 MiB', ` in the last ${time.period}.`));
+}
+
+// charts shows the last day or hour, of the cluster or of a part of it.
+function charts(day, scope, period) {
+  const h = period === 'hour' ? lastHour(day) : day;
   const seconds = h.requests.map((_, i) => i === h.requests.length - 1 ? Math.max(h.lastSeconds, 30) : h.stepSeconds);
   const rate = (values) => values.map((v, i) => v === null ? null : v / seconds[i]);
   const places = h.places.filter((p) => p.requestsPerSecond !== null && (!scope.zone || p.zone === scope.zone) && (!scope.place || p.id === scope.place));
   const now = (name) => places.reduce((n, p) => n + p[name], 0);
-  const time = { begin: h.begin, step: h.stepSeconds };
+  const time = { begin: h.begin, step: h.stepSeconds, period };
   const serves = h.requests.some((v) => v !== null);
   const whole = !scope.zone && !scope.place;
   const served = serves && [
     el('div', { class: 'card' }, chart('Requests', [{ name: 'all', values: rate(h.requests) }, ...(sum(h.failedRequests) ? [{ name: 'failed', tone: 'third', values: rate(h.failedRequests).map((n) => n || null) }] : [])], { ...time, words: (n) => flow(n) + '/s' }),
-      el('p', { class: 'dim small' }, `${flow(now('requestsPerSecond'))} a second now, ${count(sum(h.requests))} in the last day, of which ${count(sum(h.failedRequests))} failed.`)),
+      el('p', { class: 'dim small' }, `${flow(now('requestsPerSecond'))} a second now, ${count(sum(h.requests))} in the last ${period}, of which ${count(sum(h.failedRequests))} failed.`)),
     el('div', { class: 'card' }, chart('Throughput', [{ name: 'received', values: rate(h.bytesIn) }, { name: 'sent', values: rate(h.bytesOut) }], { ...time, words: (n) => bytes(n) + '/s' }),
-      el('p', { class: 'dim small' }, `${bytes(now('bytesInPerSecond'))}/s in and ${bytes(now('bytesOutPerSecond'))}/s out now; ${bytes(sum(h.bytesIn))} received and ${bytes(sum(h.bytesOut))} sent in the last day.`))];
+      el('p', { class: 'dim small' }, `${bytes(now('bytesInPerSecond'))}/s in and ${bytes(now('bytesOutPerSecond'))}/s out now; ${bytes(sum(h.bytesIn))} received and ${bytes(sum(h.bytesOut))} sent in the last ${period}.`)),
+    latency(h, time)];
   const held = !whole && h.usedBytes.some((v) => v !== null) && [
     el('div', { class: 'card' }, chart('Disk space', [{ name: 'used', values: h.usedBytes }], { ...time, words: bytes }), el('p', { class: 'dim small' }, bytes(last(h.usedBytes)) + ' now, including replicas.')),
     h.objects.some((v) => v !== null) && el('div', { class: 'card' }, chart('Objects', [{ name: 'objects', values: h.objects }], { ...time, words: (n) => count(Math.round(n)) }), el('p', { class: 'dim small' }, count(last(h.objects)) + ' now, including replicas.'))];
   return el('div', { class: 'grid two' }, served, held);
 }
 
-const grown = (values, words) => {
+// grown describes the change of a figure over the part of the day that was measured.
+export function grown(values, stepSeconds, words) {
   const known = values.filter((v) => v !== null);
-  const more = known.at(-1) - known[0];
   if (known.length < 2) return 'no history yet';
-  return more === 0 ? 'unchanged in the last day' : `${words(Math.abs(more))} ${more > 0 ? 'more' : 'less'} in the last day`;
-};
+
+  const first = values.findIndex((v) => v !== null);
+  const period = first === 0 ? 'day' : span((values.length - 1 - first) * stepSeconds);
+  const more = known.at(-1) - known[0];
+  return `${more === 0 ? 'unchanged' : `${words(Math.abs(more))} ${more > 0 ? 'more' : 'less'}`} in the last ${period}`;
+}
 
 function tiles(s, h) {
-  return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(h.objects, count), h && spark(h.objects)),
-    tile('Stored', bytes(s.totalObjectBytes), h && grown(h.storedBytes, bytes), h && spark(h.storedBytes)),
+  return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(h.objects, h.stepSeconds, count), h && spark(h.objects)),
+    tile('Stored', bytes(s.totalObjectBytes), h && grown(h.storedBytes, h.stepSeconds, bytes), h && spark(h.storedBytes)),
     tile('Free', bytes(s.dataAvail), 'for objects, after replication'),
     may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, 'Show all')));
 }
@@ -107,6 +127,7 @@ export default async function overview(place) {
     if (kind) scope[kind] = id.join(' ');
     learn();
   } });
+  const period = el('select', { 'aria-label': 'Period of the charts', onchange: () => learn() }, el('option', { value: 'day' }, 'Last day'), el('option', { value: 'hour' }, 'Last hour'));
   const offer = () => {
     const named = (p) => `${p.service} on ${p.name}${h.places.filter((q) => q.name === p.name && q.service === p.service).length > 1 ? ' (' + (p.service === 'gateway' ? p.id.split(':').at(-1) : p.id.slice(0, 6)) + ')' : ''}`;
     const zones = [...new Set(h.places.map((p) => p.zone))].filter(Boolean);
@@ -119,7 +140,7 @@ export default async function overview(place) {
     if (!may('GetClusterHistory')) return;
     h = await get('GetClusterHistory', Object.fromEntries(Object.entries(scope).filter(([, v]) => v)));
     offer();
-    redraw(course, day(h, scope));
+    redraw(course, charts(h, scope, period.value));
   };
   const draw = async () => {
     const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
@@ -133,7 +154,7 @@ export default async function overview(place) {
     s = await get('GetClusterStatistics');
     redraw(figures, tiles(s, scope.zone || scope.place ? null : h));
   };
-  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end' }, pick)), head, lost.place, backup, figures, buckets, course, body);
+  fill(place, el('div', { class: 'head' }, el('h1', {}, 'Overview'), may('GetClusterHistory') && el('span', { class: 'end row' }, period, pick)), head, lost.place, backup, figures, buckets, course, body);
   await Promise.all([draw(), learn().catch(() => null)]);
   draw().catch(() => null); // with what is known of gateways now
   measure().catch(() => null);

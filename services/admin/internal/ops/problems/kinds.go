@@ -63,7 +63,7 @@ var kinds = map[string]kind{
 	"events":            {severity: warning, sources: []string{"events"}, clusterWide: true, nextStep: "Run: hangar events status"},
 	"audit-log":         {severity: warning, sources: []string{"audit", "logs"}, nextStep: "Check that the store accepts writes. See docs/audit.md."},
 	"encryption-key":    {severity: warning, sources: []string{"seal"}, nextStep: "Restart the process with the missing key. See docs/encryption.md."},
-	"openid":            {severity: warning, sources: []string{"openid"}, nextStep: "Check that the gateway can reach the identity provider."},
+	"openid":            {severity: warning, sources: []string{"openid", "single sign-on"}, nextStep: "Check the HANGAR_OIDC_ settings, and that gateways and admin processes can reach the identity provider."},
 	"minio-settings":    {severity: warning, sources: []string{"minio-settings"}, private: true, nextStep: "Change the setting, or accept its loss with HANGAR_MINIO_IGNORE, and restart. See docs/operations/minio-settings.md."},
 	"apply-file":        {severity: warning, sources: []string{"apply"}, nextStep: "Read the server's log, and correct the file."},
 	"alert-delivery":    {severity: warning, sources: []string{"alerts"}, nextStep: "Check the destination, then run: hangar alert test"},

@@ -139,6 +139,8 @@ func (r *Recorder) sampleTraffic() {
 		r.Add(p, history.Failed, more.Failed, now)
 		r.Add(p, history.In, more.BytesIn, now)
 		r.Add(p, history.Out, more.BytesOut, now)
+		r.Add(p, history.Timed, is.total.Timed-was.total.Timed, now)
+		r.Add(p, history.TimedMicros, is.total.TimedMicros-was.total.TimedMicros, now)
 	}
 	r.seen = seen
 }
