@@ -7,11 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"hangar.example/hangar.git/shared/blocks/blockapi"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/record"
 	"hangar.example/hangar.git/shared/rows/versions"
+	"hangar.example/hangar.git/shared/runtime/work"
 	"hangar.example/hangar.git/shared/wire/patience"
 )
 
@@ -112,12 +115,15 @@ type waiting struct {
 func (s *collector) Run(ctx context.Context) error {
 	var sweeps sync.WaitGroup
 	defer sweeps.Wait()
-	sweeps.Go(func() { s.reportLongReads(ctx) })
 	due := make(chan waiting, maxWaiting)
 	for range sweptAtOnce {
 		sweeps.Go(func() { s.sweepWaiting(ctx, due) })
 	}
-	return s.passHints(ctx, due)
+
+	var jobs errgroup.Group
+	jobs.Go(func() error { return s.reportLongReads(ctx) })
+	jobs.Go(func() error { return s.passHints(ctx, due) })
+	return jobs.Wait()
 }
 
 const (
@@ -276,12 +282,13 @@ func manifestOwner(bucket object.BucketID, e metaapi.Entry) (blockapi.Owner, tim
 
 // reportLongReads periodically tells the block nodes which versions are still being read, so that
 // they keep the blocks. It returns when ctx ends.
-func (s *collector) reportLongReads(ctx context.Context) {
-	for patience.Sleep(ctx, blockapi.ReadingEvery) == nil {
+func (s *collector) reportLongReads(ctx context.Context) error {
+	return s.cfg.Jobs.Repeat(ctx, "long-reads", work.Schedule{Period: blockapi.ReadingEvery}, func(ctx context.Context) error {
 		if versions := s.streams.LongReads(); len(versions) > 0 {
 			s.blocks.Reading(ctx, versions)
 		}
-	}
+		return nil
+	})
 }
 
 // replacedPart hints at the manifests of the part rows that were replaced.

@@ -41,17 +41,17 @@ func (s *completer) hold(ctx context.Context, at Location, id object.VersionID) 
 	s.begun.Remove(record.UploadKey(at.Bucket, at.Key, id))
 	ctx, enough := context.WithTimeout(ctx, versions.HoldTime)
 	defer enough()
-	for retry := patience.NewBackoff(20*time.Millisecond, time.Second); ; {
+
+	retry := patience.Retry{Delay: 20 * time.Millisecond, MaxDelay: time.Second, If: func(err error) bool { return errors.Is(err, versions.ErrHeld) }}
+	held, err := patience.RetryValue(ctx, retry, func() (versions.HeldUpload, error) {
 		taking, done := context.WithTimeout(ctx, takeTime)
-		held, err := s.uploads.Hold(taking, at.Bucket, at.Key, id)
-		done()
-		switch {
-		case fault.Is(err, fault.NotFound):
-			return held, noSuchUpload(id)
-		case !errors.Is(err, versions.ErrHeld) || retry.Sleep(ctx) != nil:
-			return held, err
-		}
+		defer done()
+		return s.uploads.Hold(taking, at.Bucket, at.Key, id)
+	})
+	if fault.Is(err, fault.NotFound) {
+		return held, noSuchUpload(id)
 	}
+	return held, err
 }
 
 // whileHeld bounds the work on a held upload.

@@ -13,6 +13,7 @@ import (
 	"hangar.example/hangar.git/shared/rows/metaapi"
 	"hangar.example/hangar.git/shared/rows/outbox"
 	"hangar.example/hangar.git/shared/rows/record"
+	"hangar.example/hangar.git/shared/runtime/work"
 )
 
 // Watchers delivers live change events to connected clients.
@@ -113,6 +114,8 @@ type Config struct {
 	Confirm func(context.Context) (time.Time, error)
 	// Confirmed is the time by which the rows of abandoned writes age; Now.
 	Confirmed func() time.Time
+	// Jobs registers the periodic jobs. It may be nil.
+	Jobs *work.Set
 }
 
 func (c Config) withDefaults() Config {
