@@ -276,7 +276,7 @@ func (m *importer) copy(c *command.CLI, cmd *cobra.Command, old, hangar migrate.
 func (m *importer) copyBucket(c *command.CLI, cmd *cobra.Command, old, hangar migrate.Store, b *adminv2.BucketInfo, o migrate.Options) (one migrate.Copied, err error) {
 	ctx, name := cmd.Context(), garage.Name(b)
 	var paired *migrate.NotedBucket
-	if m.garage == nil || b.Created.IsZero() { // Garage lists every bucket that the key can use
+	if m.garage == nil || b.ID == "" && b.Created.IsZero() { // Garage lists every bucket that the key can use
 		o.Notes, err = m.catalog.Notes(name), grantBucket(c, cmd, hangar.KeyID, name, m.back)
 	} else if paired, err = m.garage.Pair(ctx, b); err == nil {
 		o.Notes, o.SourceName, o.TargetName = paired.Notes, string(b.ID), string(paired.ID)

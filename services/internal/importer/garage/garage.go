@@ -51,7 +51,7 @@ const temporaryKey = "hangar import (temporary)"
 // Begin returns the buckets with the given aliases or ids, or else all buckets, and imports their
 // access keys. It sets the credentials of From to a temporary key. The caller must call End.
 func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInfo, error) {
-	keys, err := adminclient.ListKeys.Fetch(ctx, g.Garage)
+	keys, err := g.listKeys(ctx)
 	if err != nil {
 		return nil, explain(err)
 	}
@@ -69,6 +69,9 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 	if err == nil {
 		err = g.createTemporaryKey(ctx)
 	}
+	if err == nil {
+		err = g.addCreationTimes(ctx, buckets)
+	}
 	if err != nil {
 		return nil, explain(err)
 	}
@@ -78,7 +81,11 @@ func (g *Import) Begin(ctx context.Context, names []string) ([]adminv2.BucketInf
 			g.Ledger.Record(migrate.SettingDiffers, ledger.Item{Name: "bucket " + Name(&b.BucketInfo), Detail: "this Garage does not have it any more"})
 		}
 	}
-	if g.FromK2V == "" && g.mayHaveItems(ctx) {
+	switch _, v1 := g.Garage.HTTP.Transport.(v1Transport); {
+	case g.FromK2V != "":
+	case v1:
+		g.Ledger.Record(migrate.SettingDiffers, ledger.Item{Name: "K2V items", Detail: "Garage 1 does not say whether it has any. If garage.toml has [k2v_api], pass --garage-k2v"})
+	case g.mayHaveItems(ctx):
 		g.Ledger.Record(migrate.SettingMissing, ledger.Item{Name: "K2V items", Detail: "give the URL of Garage's K2V API with --garage-k2v"})
 	}
 	return buckets, nil
@@ -90,7 +97,7 @@ func explain(err error) error {
 	case ok && e.Refused():
 		e.Message = "Garage refuses " + e.Operation + ": set GARAGE_ADMIN_TOKEN to its admin token, and --garage-admin to its Admin API"
 	case ok && e.Operation == adminclient.ListKeys.Operation && !e.Unreachable():
-		e.Message = "--garage-admin is not the Admin API of Garage 2.0 or later"
+		e.Message = "--garage-admin is not the Admin API of Garage 1.0 or later"
 	case ok:
 		e.Message = "Garage: " + e.Message
 	}

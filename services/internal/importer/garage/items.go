@@ -37,6 +37,10 @@ var (
 // no times, so only this shows that a difference comes from Garage.
 const itemsNote = "items"
 
+// maxValueBytes is Hangar's limit for a K2V value. A much larger request ends with a closed
+// connection, which would look like a failure of the whole bucket.
+const maxValueBytes = 1 << 20
+
 var emptyItemTable = regexp.MustCompile(`(?m)^\s*k2v_item\s+0\s`)
 
 // mayHaveItems is false if every node of Garage says that it has no K2V items.
@@ -67,6 +71,9 @@ func (f *fingerprint) add(item k2v.Item) {
 		subtle.XORBytes(f[:], f[:], sum[:])
 	}
 }
+
+// remove undoes add, which is its own inverse.
+func (f *fingerprint) remove(item k2v.Item) { f.add(item) }
 
 func (f *fingerprint) String() string { return hex.EncodeToString(f[:16]) }
 
@@ -113,7 +120,10 @@ func (g *Import) copyItems(ctx context.Context, source *adminv2.BucketInfo, b *m
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(partitions)) {
-		if err := c.copyPartition(ctx, key); err != nil {
+		err := c.copyPartition(ctx, key)
+		if rejected(err) { // such as a partition key that is too long for Hangar
+			c.Ledger.Record(itemFailed, ledger.Item{Name: fmt.Sprintf("%s %.200q (the whole partition)", c.name, key), Detail: err.Error()})
+		} else if err != nil {
 			return err
 		}
 	}
@@ -138,6 +148,9 @@ func (c *itemCopy) targetMatches(ctx context.Context, partitions map[string]bool
 	for key := range partitions {
 		c.Progress(c.name + ": reading Hangar's K2V items")
 		for item, err := range c.to.Items(ctx, k2v.Query{PartitionKey: key}) {
+			if errors.Is(err, k2v.ErrInvalid) {
+				break // Hangar cannot have this partition
+			}
 			if err != nil {
 				return false, err
 			}
@@ -193,6 +206,12 @@ func (c *itemCopy) copyItem(ctx context.Context, want, have k2v.Item) error {
 		return c.record(itemSame, write, nil)
 	case have.Token != "" && !c.untouched && !c.Overwrite:
 		return c.record(itemDiffers, write, nil)
+	case slices.ContainsFunc(values, func(v []byte) bool { return len(v) > maxValueBytes }):
+		c.imported.remove(want)
+		if c.untouched {
+			c.imported.add(have)
+		}
+		return c.record(itemFailed, write, fmt.Errorf("%w: a value may have %d bytes", k2v.ErrTooLarge, maxValueBytes))
 	case want.Conflict():
 		return c.record(itemCopied, write, c.writeConflict(ctx, write, want))
 	}
@@ -228,6 +247,9 @@ func (c *itemCopy) flush(ctx context.Context) error {
 		err := whole
 		if rejected(err) {
 			err = c.to.InsertBatch(ctx, batch[i:i+1])
+		}
+		if rejected(err) {
+			c.imported.remove(k2v.Item{PartitionKey: write.PartitionKey, SortKey: write.SortKey, Values: [][]byte{write.Value}})
 		}
 		if err := c.record(itemCopied, write, err); err != nil {
 			return err
