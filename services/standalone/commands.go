@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
@@ -192,6 +193,7 @@ func (c commands) NATS(ctx context.Context, dir, listen string) error {
 			return err
 		}
 		fmt.Fprintf(os.Stdout, "NATS serves on %s\n", s.ClientURL())
+		sdnotify.Ready("serving")
 		return nil
 	}))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/blocks"
 	"hangar.example/hangar.git/services/gateway"
 	"hangar.example/hangar.git/services/internal/datadir"
@@ -47,6 +48,7 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 	if s.t, err = process.Observe(g, own, "hangar", c.Version); err != nil {
 		return err
 	}
+	sdnotify.Ready("waiting for the cluster") // it may be down for days, which must not block the boot
 	if s.member, err = membership.StartGuest(g, c.membership(s.t)); err != nil {
 		return err
 	}
@@ -62,6 +64,7 @@ func (c *Config) startGuest(g *lifecycle.Group, notice string) (err error) {
 		return err
 	}
 	s.t.Health.Register("ready", func(context.Context) error { return nil })
+	sdnotify.Ready("serving")
 	return s.announce(welcome, notice)
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/services/internal/importer/migrate"
@@ -32,6 +33,7 @@ func (s *server) runSetup(adm *admin.Service, before datadir.Access, made admin.
 		S3:          migrate.Store{Endpoint: s.privateS3, Region: made.Cluster.Region, KeyID: s.c.AccessKey, Secret: s.c.SecretKey},
 		ImportUsers: adm.ImportUsers, Management: adm.Management(), Log: s.c.Out, SetCopies: s.c.disks.SetCopies,
 		Status: func(line string) {
+			sdnotify.Starting("taking over MinIO's volume: " + line)
 			progress.Store(&[]string{"S3 clients wait while MinIO's volume is taken over: " + line})
 		},
 	}

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/blocks"
@@ -333,6 +334,7 @@ func (s *server) ready(before datadir.Access, made admin.Bootstrapped, notice st
 		away = append(away, shared.Lends(s.c.Dir))
 	}
 	s.announce(access, made.MadeCluster || made.MadeKey && s.c.AccessKey == "", slices.Concat(away, s.deleted(made), []string{notice}, s.c.Notices)...)
+	sdnotify.Ready("serving")
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/services/standalone/internal/membership"
 	shared "hangar.example/hangar.git/shared/disk/datadir"
 	"hangar.example/hangar.git/shared/domain/fault"
@@ -93,6 +94,7 @@ func (s *server) servePartitioned(storage, management func() error, finish func(
 	if s.startup.StaleReads {
 		fmt.Fprintln(s.c.Out, "The other machines do not respond. Buckets with stale reads can be read meanwhile.")
 	}
+	sdnotify.Ready("waiting for the other machines") // they may be down for days, which must not block the boot
 	s.g.Go("start", func(ctx context.Context) error {
 		if err := s.member.AwaitControl(ctx); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"hangar.example/hangar.git/internal/sdnotify"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
@@ -308,6 +309,7 @@ func (p *Process) Announce(g *lifecycle.Group, id Identity) error {
 	if p.ready != nil {
 		p.ready(id.Node, p.Telemetry.Health)
 	}
+	sdnotify.Ready("serving")
 	return nil
 }
 

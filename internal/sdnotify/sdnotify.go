@@ -1,0 +1,44 @@
+// Package sdnotify reports the progress of a start to systemd, for units with Type=notify. Without
+// NOTIFY_SOCKET it does nothing.
+package sdnotify
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"time"
+)
+
+// Ready ends the start of the unit. `systemctl status` shows the text.
+func Ready(status string) { notify("READY=1", status) }
+
+// Starting reports progress, and keeps the unit's start timeout from ending a long start.
+func Starting(status string) {
+	notify(fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Hour.Microseconds()), status)
+}
+
+func notify(state, status string) {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return
+	}
+	if err := send(socket, state+"\nSTATUS="+strings.ReplaceAll(status, "\n", " ")); err != nil {
+		slog.Warn("cannot notify the service manager", "error", err)
+	}
+}
+
+func send(socket, message string) error {
+	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+
+	if err := conn.SetWriteDeadline(time.Now().Add(5 * time.Second)); err != nil {
+		return err
+	}
+	_, err = conn.Write([]byte(message))
+	return err
+}
