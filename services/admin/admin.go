@@ -64,6 +64,8 @@ type Config struct {
 
 	MaxLevel feature.Level `env:"HANGAR_MAX_FEATURE_LEVEL" envDefault:"0" desc:"Feature level above which an upgraded cluster does not rise, so that it can be rolled back: 17 for release 1.0. 0 sets no limit"`
 
+	UploadExpiry time.Duration `env:"HANGAR_UPLOAD_EXPIRY" envDefault:"0s" desc:"Abort multipart uploads that have had no new part for this long, unless a lifecycle rule covers them or they began before this was set. 0s keeps them, as AWS does"`
+
 	ACME acmecert.Config
 
 	Seal keyservice.Config
@@ -90,6 +92,8 @@ func (c *Config) Validate() error {
 		return errors.New("HANGAR_ADMIN_TOKEN (or HANGAR_ADMIN_TOKEN_FILE) must be set")
 	case len(c.Token) < minTokenBytes:
 		return fmt.Errorf("HANGAR_ADMIN_TOKEN must have at least %d characters", minTokenBytes)
+	case c.UploadExpiry < 0:
+		return errors.New("HANGAR_UPLOAD_EXPIRY must not be less than 0s")
 	case c.MaxLevel < 0:
 		return errors.New("HANGAR_MAX_FEATURE_LEVEL must be a feature level, or 0 for no limit")
 	case c.ControlReplicas < 0 || c.ControlReplicas > 5 || c.ControlReplicas != 0 && c.ControlReplicas%2 == 0:
@@ -230,6 +234,8 @@ func New(ctx context.Context, cfg Config, deps Deps) (*Service, error) {
 		Connected: deps.Conn.NATS().IsConnected,
 	})
 	s.ops.Machines.UpdateDisks = deps.UpdateDisks
+	s.ops.Buckets.UploadExpiry = s.uploadExpiry()
+	deps.Warn("uploads", s.ops.Buckets.AbandonedUploads)
 	s.auditor = s.newAuditor()
 	s.day = reports.NewRecorder(s.ops.Reports, deps.Dir)
 	deps.Registry.MustRegister(layoutMetrics{s.drive, deps.Mirror}, clusterMetrics{s.ops})

@@ -29,10 +29,12 @@ type Ops struct {
 	ACLs          bool
 	Notifications *notifications.Ops
 	Remotes       *remotes.Ops
+	UploadExpiry  UploadExpiry
 
-	sweeps  work.Results
-	tidy    tidying
-	aborted atomic.Int64 // uploads that lifecycle rules ended
+	abandoned abandonedUploads
+	sweeps    work.Results
+	tidy      tidying
+	aborted   atomic.Int64 // uploads that lifecycle rules ended
 }
 
 // New returns the use cases for buckets. Without rows, no bucket can be deleted.

@@ -6,12 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"hangar.example/hangar.git/services/admin/internal/ops"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
-	"hangar.example/hangar.git/shared/domain/expiry"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/rows/metaapi"
@@ -28,6 +26,8 @@ type lifecycleCursor struct {
 	Done   bool            `json:"done,omitempty"`
 	Key    []byte          `json:"key,omitempty"`
 	Sub    []byte          `json:"sub,omitempty"`
+	// IdleBytes is the size of the abandoned uploads that have been found in Bucket, and stay.
+	IdleBytes int64 `json:"idleBytes,omitempty"`
 }
 
 const (
@@ -38,7 +38,7 @@ const (
 )
 
 // LifecycleStep does a piece of a run over all buckets: a page of the unfinished
-// uploads of one, of which those are aborted that its rules find old. It goes by
+// uploads of one, of which those are aborted that judgeUpload finds due. It goes by
 // the rules as they are when it begins, not by what this process last heard of
 // them. Rows that cannot be read are left and told to note.
 //
@@ -47,6 +47,7 @@ const (
 func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)) (work.Step, error) {
 	if cursor == nil {
 		if holder := lease.Lifecycle().Holder(o.Self, ops.Live(o.Fleet)); holder != o.Self {
+			o.abandoned.clear()
 			return work.Step{Done: true, Progress: "left to admin node " + holder.String()}, nil
 		}
 	}
@@ -58,12 +59,14 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 	if err != nil {
 		return work.Step{}, err
 	}
-	b := nextWithRules(v, at)
+	b := nextBucket(v, at)
 	if b == nil {
 		return work.Step{Cursor: cursor, Progress: "100 %", Done: true}, nil
 	}
 	r := metaapi.Range{Table: metaapi.Uploads, Bucket: b.ID, Limit: lifecycleRows}
+	var idleBytes int64
 	if b.ID == at.Bucket {
+		idleBytes = at.IdleBytes
 		r.FromKey, r.FromSub, r.FromExcluded = string(at.Key), string(at.Sub), len(at.Sub) > 0
 	}
 	now, err := o.ConfirmedTime(ctx)
@@ -73,10 +76,14 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 	if err != nil {
 		return work.Step{}, err
 	}
-	page, err := o.dropUploads(ctx, r, func(key string, started time.Time) bool { return expiry.Upload(b.Lifecycle, key, started).Passed(now) })
+	page, err := o.dropUploads(ctx, r, func(u upload) (bool, error) {
+		due, size, err := o.judgeUpload(ctx, b, u, now)
+		idleBytes += size
+		return due, err
+	})
 	o.aborted.Add(page.removed)
 	if page.removed > 0 {
-		o.Log.InfoContext(ctx, "old uploads aborted by lifecycle rules", "bucket", b.ID, "uploads", page.removed)
+		o.Log.InfoContext(ctx, "old uploads aborted by lifecycle rules or HANGAR_UPLOAD_EXPIRY", "bucket", b.ID, "uploads", page.removed)
 	}
 	for _, err := range page.unreadable {
 		note(fault.Wrap(fault.Corrupt, err, "an unfinished upload in bucket %s", b.ID))
@@ -84,9 +91,11 @@ func (o *Ops) LifecycleStep(ctx context.Context, cursor []byte, note func(error)
 	if err != nil {
 		return work.Step{}, err
 	}
-	at = lifecycleCursor{Format: lifecycleFormat, Bucket: b.ID, Done: !page.more}
+	at = lifecycleCursor{Format: lifecycleFormat, Bucket: b.ID, Done: !page.more, IdleBytes: idleBytes}
 	if page.more {
 		at.Key, at.Sub = []byte(page.next.FromKey), []byte(page.next.FromSub)
+	} else {
+		o.abandoned.set(b.ID, idleBytes)
 	}
 	if cursor, err = json.Marshal(at); err != nil {
 		return work.Step{}, err
@@ -103,13 +112,14 @@ func readLifecycleCursor(b []byte) (at lifecycleCursor) {
 	return at
 }
 
-// nextWithRules is the bucket in which a run goes on, nil at its end.
-func nextWithRules(v *control.View, at lifecycleCursor) *catalog.Bucket {
-	for _, b := range v.Buckets() {
-		if c := bytes.Compare(b.ID[:], at.Bucket[:]); c > 0 || c == 0 && !at.Done {
-			if expiry.Uploads(b.Lifecycle) {
-				return b
-			}
+// nextBucket returns the bucket in which a run continues, or nil at its end.
+func nextBucket(v *control.View, at lifecycleCursor) *catalog.Bucket {
+	for _, id := range v.BucketIDs() {
+		if c := bytes.Compare(id[:], at.Bucket[:]); c < 0 || c == 0 && at.Done {
+			continue
+		}
+		if b := v.Bucket(id); b != nil {
+			return b
 		}
 	}
 	return nil

@@ -112,7 +112,7 @@ func TestLifecycleAbortsOldUploads(t *testing.T) {
 	b.put(record.UploadKey(ruled, "tmp/0007a", object.NewVersionID()), &metaapi.Value{Head: []byte{0xFF}})
 
 	steps, noted, _ := b.runLifecycle(nil)
-	if steps != 4 || b.AbortedUploads() != many {
+	if steps != 6 || b.AbortedUploads() != many {
 		t.Errorf("%d uploads aborted in %d steps", b.AbortedUploads(), steps)
 	}
 	if len(noted) != 1 || !fault.Is(noted[0], fault.Corrupt) {
@@ -147,7 +147,7 @@ func TestLifecycleGoesByTheRulesOfTheMoment(t *testing.T) {
 		b.upload(id, fmt.Sprintf("%04d", i), record.UploadHead{Started: b.time.Add(-49 * time.Hour)})
 	}
 	steps, _, _ := b.runLifecycle(func() { b.rule(id) })
-	if left := b.left(metaapi.Uploads, id); steps != 2 || len(left) != 1 {
+	if left := b.left(metaapi.Uploads, id); steps != 3 || len(left) != 1 {
 		t.Errorf("%d steps, %d uploads left", steps, len(left))
 	}
 }
@@ -184,5 +184,40 @@ func TestLifecycleWithoutRows(t *testing.T) {
 	b := newBench(t)
 	if _, err := b.LifecycleStep(t.Context(), nil, nil); !fault.Is(err, fault.Unavailable) {
 		t.Error(err)
+	}
+}
+
+func TestAbandonedUploadsExpireOrAreReported(t *testing.T) {
+	const day = 24 * time.Hour
+	b := newBench(t)
+	b.Rows = metatest.NewRows()
+	id := b.bucketWith("backups", setting.LifecycleRule{ID: "r", Enabled: true, Filter: setting.Filter{Prefix: "ruled"}, AbortUploadsAfterDays: 30})
+	for key, ago := range map[string]struct{ started, lastPart time.Duration }{
+		"abandoned": {2 * day, 2 * day}, "active": {2 * day, time.Hour}, "earlier": {9 * day, 9 * day}, "ruled": {2 * day, 2 * day},
+	} {
+		upload := object.NewVersionID()
+		head := record.UploadHead{Started: b.time.Add(-ago.started)}
+		part := record.PartHead{Modified: b.time.Add(-ago.lastPart), Blocks: true,
+			Manifest: record.Manifest{ID: record.NewManifestID(upload, 1), Size: 2 << 30, BlockBytes: 1 << 20, PageBlocks: 100}}
+		b.put(record.UploadKey(id, key, upload), &metaapi.Value{Head: head.Append(nil), Body: record.AppendUploadBody(nil, record.Metadata{}, record.Attributes{})})
+		b.put(record.PartKey(id, key, upload, 1), &metaapi.Value{Head: part.Append(nil)})
+	}
+
+	for _, c := range []struct {
+		expiry         UploadExpiry
+		left, reported string
+	}{
+		{UploadExpiry{}, "abandoned active earlier ruled", "bucket backups has 2.0 GiB"},
+		{UploadExpiry{After: day, Since: b.time.Add(-3 * day)}, "active earlier ruled", "bucket backups has 2.0 GiB"},
+		{UploadExpiry{After: day}, "active ruled", ""},
+	} {
+		b.UploadExpiry = c.expiry
+		b.runLifecycle(nil)
+
+		left := strings.Join(b.left(metaapi.Uploads, id), " ")
+		reported, _, _ := strings.Cut(strings.Join(b.AbandonedUploads(), ""), " in ")
+		if left != c.left || reported != c.reported {
+			t.Errorf("with %+v: left %q and reported %q, want %q and %q", c.expiry, left, reported, c.left, c.reported)
+		}
 	}
 }

@@ -34,8 +34,11 @@ func (o *Ops) CleanUploads(ctx context.Context, bucket object.BucketID, age time
 	before, unreadable := now.Add(-age), []error(nil)
 	r := metaapi.Range{Table: metaapi.Uploads, Bucket: bucket, Limit: scanRows}
 	for {
-		page, err := o.dropUploads(ctx, r, func(_ string, started time.Time) bool { return !started.After(before) })
+		page, err := o.dropUploads(ctx, r, func(u upload) (bool, error) { return !u.started.After(before), nil })
 		removed, unreadable = removed+page.removed, append(unreadable, page.unreadable...)
+		if err == nil && !page.more && age <= idleDays*24*time.Hour {
+			o.abandoned.set(bucket, 0)
+		}
 		if err != nil || !page.more {
 			return removed, errors.Join(append(unreadable, err)...)
 		}
@@ -55,7 +58,7 @@ type droppedPage struct {
 
 // dropUploads throws away those of a page of unfinished uploads that are old.
 // After an error it may have thrown away some.
-func (o *Ops) dropUploads(ctx context.Context, r metaapi.Range, old func(key string, started time.Time) bool) (p droppedPage, err error) {
+func (o *Ops) dropUploads(ctx context.Context, r metaapi.Range, old func(upload) (bool, error)) (p droppedPage, err error) {
 	page, err := o.Rows.Scan(ctx, r)
 	if err != nil {
 		return p, err
@@ -78,13 +81,16 @@ func (o *Ops) dropUploads(ctx context.Context, r metaapi.Range, old func(key str
 	return p, nil
 }
 
-func dropUpload(ctx context.Context, uploads versions.Uploads, bucket object.BucketID, e metaapi.Entry, old func(key string, started time.Time) bool) (done bool, err error) {
+func dropUpload(ctx context.Context, uploads versions.Uploads, bucket object.BucketID, e metaapi.Entry, old func(upload) (bool, error)) (done bool, err error) {
 	head, err := record.DecodeUploadHead(e.Head)
 	if err != nil {
 		return false, err
 	}
 	id, err := record.ParseUploadSub(e.Sub)
-	if err != nil || !old(e.Key, head.Started) {
+	if err != nil {
+		return false, err
+	}
+	if due, err := old(upload{e.Key, id, head.Started}); !due {
 		return false, err
 	}
 	if head.CompletingUntil.After(uploads.Now()) {

@@ -65,6 +65,7 @@ var kinds = map[string]kind{
 	"encryption-key":    {severity: warning, sources: []string{"seal"}, nextStep: "Restart the process with the missing key. See docs/encryption.md."},
 	"openid":            {severity: warning, sources: []string{"openid", "single sign-on"}, nextStep: "Check the HANGAR_OIDC_ settings, and that gateways and admin processes can reach the identity provider."},
 	"minio-settings":    {severity: warning, sources: []string{"minio-settings"}, private: true, nextStep: "Change the setting, or accept its loss with HANGAR_MINIO_IGNORE, and restart. See docs/operations/minio-settings.md."},
+	"old-uploads":       {severity: warning, sources: []string{"uploads"}, clusterWide: true, private: true, nextStep: "If no client will resume them, run: hangar bucket cleanup-incomplete-uploads BUCKET --older-than 7d"},
 	"apply-file":        {severity: warning, sources: []string{"apply"}, nextStep: "Read the server's log, and correct the file."},
 	"alert-delivery":    {severity: warning, sources: []string{"alerts"}, nextStep: "Check the destination, then run: hangar alert test"},
 	"other":             {severity: warning, nextStep: "Read the log of that process."},
