@@ -10,6 +10,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"hangar.example/hangar.git/internal/jsonerr"
 )
 
 // MaxBytes is the maximum size of a policy document.
@@ -19,6 +21,8 @@ const MaxBytes = 20 << 10
 type Document struct {
 	statements []statement
 	text       string
+	// written, unless empty, is the text that AsInMinIO has converted.
+	written string
 	// bucket is the name by which a bucket policy's resources refer to its bucket. The name is empty
 	// for the policy of an access key.
 	bucket string
@@ -76,11 +80,12 @@ type stored struct {
 	Bucket   string          `json:"bucket,omitempty"`
 	Document json.RawMessage `json:"document"`
 	MinIO    bool            `json:"minio,omitempty"`
+	Written  string          `json:"written,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (d *Document) MarshalJSON() ([]byte, error) {
-	return json.Marshal(stored{d.bucket, json.RawMessage(d.text), d.minio})
+	return json.Marshal(stored{d.bucket, json.RawMessage(d.text), d.minio, d.written})
 }
 
 // UnmarshalJSON implements json.Unmarshaler. All errors are of type *Error.
@@ -98,6 +103,7 @@ func (d *Document) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	*d = *read
+	d.written = s.Written
 	return nil
 }
 
@@ -135,8 +141,8 @@ func withReason(reason string, err error) error {
 func ForBucket(text []byte, bucket string) (*Document, error) { return parse(text, &bucket, false) }
 
 // ForKey parses a policy for access keys. A key policy names no principals, and applies to the keys
-// that it is attached to. All errors are of type *Error.
-func ForKey(text []byte) (*Document, error) { return parse(text, nil, false) }
+// that it is attached to. An Allow for another service grants nothing. All errors are of type *Error.
+func ForKey(text []byte) (*Document, error) { return parse(withoutOtherServices(text), nil, false) }
 
 func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 	if minio && len(text) > maxJoinedBytes {
@@ -188,8 +194,12 @@ func parse(text []byte, bucket *string, minio bool) (*Document, error) {
 // which must be among the given names.
 func parseTopLevel(text []byte, names ...string) (string, map[string]json.RawMessage, error) {
 	var compact bytes.Buffer
-	if json.Compact(&compact, text) != nil || !bytes.HasPrefix(compact.Bytes(), []byte("{")) {
-		return "", nil, malformed("Policies must be valid JSON and the first byte must be '{'", "")
+	const notJSON = "Policies must be valid JSON and the first byte must be '{'"
+	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
+		return "", nil, malformed(notJSON, "")
+	}
+	if json.Compact(&compact, text) != nil {
+		return "", nil, malformed(notJSON, "%s", jsonerr.Check(text))
 	}
 	if err := rejectDuplicateKeys(json.NewDecoder(bytes.NewReader(text))); err != nil {
 		return "", nil, err

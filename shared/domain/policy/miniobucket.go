@@ -54,6 +54,33 @@ func FromMinIOBucket(text []byte, bucket string) (d *Document, dropped []string,
 	return d, dropped, err
 }
 
+// AsInMinIO returns the bucket policy to store when a client of MinIO replaces the previous policy,
+// which may be nil. A policy with a Deny for "*" gets the meaning that a takeover gives it, and
+// concerns only anonymous requests.
+//
+// It keeps AWS's meaning if it names users, whom the Deny may be meant to limit, or if the previous
+// policy denies something to everybody: editing that policy must not open the bucket.
+func (d *Document) AsInMinIO(previous *Document) (*Document, error) {
+	namesOthers := slices.ContainsFunc(d.statements, func(s statement) bool { return !s.principals.all || s.principals.except })
+	oldVersion := strings.Contains(d.text, `"Version":"2008-10-17"`) // which MinIO refuses
+	if !d.deniesEverybody() || namesOthers || oldVersion || previous.deniesEverybody() {
+		return d, nil
+	}
+
+	converted, _, err := FromMinIOBucket([]byte(d.text), d.bucket) // d is valid, so nothing is dropped
+	if converted != nil {
+		converted.written = d.text
+	}
+	return cmp.Or(converted, d), err
+}
+
+func (d *Document) deniesEverybody() bool {
+	return d != nil && slices.ContainsFunc(d.statements, func(s statement) bool { return s.deny && s.principals.all && !s.anonymous })
+}
+
+// Written is like String, but undoes AsInMinIO.
+func (d *Document) Written() string { return cmp.Or(d.written, d.text) }
+
 // namesAnonymous reports whether a Principal matches the empty user name.
 func namesAnonymous(principal json.RawMessage) bool {
 	var kinds struct{ AWS json.RawMessage }

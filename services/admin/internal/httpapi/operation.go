@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/gofiber/fiber/v2"
 
+	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/services/admin/internal/auditor"
 	"hangar.example/hangar.git/services/admin/internal/openapi"
 	"hangar.example/hangar.git/services/admin/internal/ops"
@@ -265,7 +267,7 @@ func body[T any](c call, s shape) (v T, err error) {
 		err = s.checkFields(b)
 	}
 	if err != nil {
-		return v, invalid("invalid JSON body for this operation: " + err.Error())
+		return v, invalid("invalid JSON body for this operation: " + cmp.Or(jsonerr.Check(b), err).Error())
 	}
 	return v, nil
 }

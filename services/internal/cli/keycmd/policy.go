@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/internal/shell"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
@@ -160,8 +161,8 @@ func readJSON(cmd *cobra.Command, name string) (json.RawMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !json.Valid(text) {
-		return nil, command.UsageError(fmt.Errorf("%s is not valid JSON", name))
+	if err := jsonerr.Check(text); err != nil {
+		return nil, command.UsageError(fmt.Errorf("%s is not valid JSON: %w", name, err))
 	}
 	return text, nil
 }

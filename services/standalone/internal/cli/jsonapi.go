@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"hangar.example/hangar.git/internal/jsonerr"
 	"hangar.example/hangar.git/services/admin"
 	"hangar.example/hangar.git/services/internal/adminclient"
 	"hangar.example/hangar.git/services/internal/cli/command"
@@ -61,7 +63,11 @@ func rawRequest(op string, text []byte) (adminclient.Request, error) {
 	if strings.Trim(op, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" || op == "" {
 		return r, fmt.Errorf("%q is not an operation name such as GetClusterStatus", op)
 	}
-	if !json.Valid(text) {
+	err := jsonerr.Check(text)
+	if err != nil && bytes.Contains(bytes.TrimSpace(text), []byte("\n")) {
+		return r, fmt.Errorf("the parameters are not valid JSON: %w", err)
+	}
+	if err != nil {
 		return r, fmt.Errorf("the parameters are not valid JSON: expected an object such as '{\"id\": \"…\"}'")
 	}
 	var members map[string]json.RawMessage
