@@ -62,8 +62,9 @@ type Config struct {
 	IgnoreACLs     bool            `env:"HANGAR_S3_IGNORE_ACLS" envDefault:"false" desc:"Accept but ignore access control lists, such as public-read, in new buckets that S3 clients create, as MinIO does. HANGAR_S3_ACLS takes precedence"`
 	Lenient        bool            `env:"HANGAR_S3_LENIENT" envDefault:"false" desc:"Accept harmless mistakes that MinIO accepts and AWS refuses, such as an empty PUT without Content-Length, or policy elements in lower case"`
 	CORSOrigins    []string        `env:"HANGAR_S3_CORS_ORIGINS" desc:"Origins of web pages that may use buckets without CORS rules of their own, comma separated, such as https://app.example.org; * is any. Requests must still be signed or presigned"`
+	MinIORequests  bool            `env:"HANGAR_S3_MINIO_REQUESTS" envDefault:"false" desc:"Treat requests as MinIO does where AWS differs: drop the leading slash of keys, apply a new Deny for * only to anonymous requests, keep the type of posted files, accept signatures without x-amz-content-sha256, and serve Veeam's capacity files"`
 	MinIOHealth    bool            `env:"HANGAR_S3_MINIO_HEALTH" envDefault:"false" desc:"Serve /minio/health/live, /minio/health/ready and /minio/health/cluster on the S3 API without a signature, as MinIO does"`
-	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Serve /minio/v2/metrics/cluster, /node and /bucket on the S3 API, with MinIO's metric names. public: without authentication; jwt: with a token from mc admin prometheus generate; empty: disabled"`
+	MinIOMetrics   string          `env:"HANGAR_S3_MINIO_METRICS" desc:"Serve /minio/v2/metrics/cluster, /node and /bucket, and /minio/metrics/v3, on the S3 API, with MinIO's metric names. public: without authentication; jwt: with a token from mc admin prometheus generate; empty: disabled"`
 	MinIOAdmin     bool            `env:"HANGAR_S3_MINIO_ADMIN" envDefault:"false" desc:"Serve mc admin on the S3 API, as MinIO does, for the root user and users with the policy consoleAdmin. In a bucket named minio, keys that begin with admin/ become unreachable"`
 	ConsolePort    string          `env:"HANGAR_S3_CONSOLE_PORT" desc:"Port of the console, to which browsers that open the S3 address are redirected; empty: no redirect"`
 	ConsoleURL     string          `env:"HANGAR_S3_CONSOLE_URL" desc:"Redirect URL to use instead of HANGAR_S3_CONSOLE_PORT, for a console behind a proxy. If it is a path on the host of S3, objects on that host are sandboxed"`
@@ -275,7 +276,8 @@ func (g *Gateway) Run(ctx context.Context) error {
 	options := s3.Options{
 		Options: g.apiOptions(seen), Store: store, Buckets: g.deps.Buckets, Owner: cluster.ID, RootDomain: g.cfg.RootDomain,
 		SignatureV2: g.cfg.SignatureV2, DisksEncrypted: g.cfg.Encrypted, ACLs: g.cfg.ACLs,
-		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
+		IgnoreACLs: g.cfg.IgnoreACLs, Lenient: g.cfg.Lenient, MinIO: g.cfg.MinIORequests, Space: g.space,
+		CORSOrigins: g.cfg.CORSOrigins, Watch: g.watch, Replication: g.replicationStatus, Progress: copies.Progress, Unsealed: g.unsealed,
 	}
 	api := s3.New(options)
 	g.deps.Telemetry.Health.Register("s3", g.check)

@@ -10,12 +10,13 @@ import (
 
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/miniometrics"
+	"hangar.example/hangar.git/services/gateway/internal/s3"
 	"hangar.example/hangar.git/shared/cluster/catalog"
 	"hangar.example/hangar.git/shared/cluster/control"
 	"hangar.example/hangar.git/shared/domain/policy"
 )
 
-const metricsPath = "/minio/v2/metrics/"
+const metricsPath, metricsPathV3 = "/minio/v2/metrics/", "/minio/metrics/v3"
 
 // The authentication modes for metrics on the S3 port.
 const (
@@ -25,7 +26,8 @@ const (
 
 // isMinIOMetrics reports whether MinIO's Prometheus metrics are enabled and r requests the metrics.
 func (g *Gateway) isMinIOMetrics(r *httpd.Request) bool {
-	return g.cfg.MinIOMetrics != "" && r.Method == http.MethodGet && strings.HasPrefix(r.RawPath, metricsPath)
+	return g.cfg.MinIOMetrics != "" && r.Method == http.MethodGet &&
+		(strings.HasPrefix(r.RawPath, metricsPath) || r.RawPath == metricsPathV3 || strings.HasPrefix(r.RawPath, metricsPathV3+"/"))
 }
 
 func (g *Gateway) minioMetrics(ctx context.Context, r *httpd.Request) *httpd.Response {
@@ -81,7 +83,8 @@ func readsMetrics(view *control.View, k *catalog.Key) bool {
 // minioFamilies returns the metrics of one of MinIO's Prometheus endpoints, or nil for an unknown
 // endpoint.
 func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.View, buckets []*catalog.Bucket) ([]*dto.MetricFamily, error) {
-	if page != "cluster" && page != "node" && page != "bucket" {
+	group, v3 := strings.CutPrefix(page, metricsPathV3)
+	if !v3 && page != "cluster" && page != "node" && page != "bucket" {
 		return nil, nil
 	}
 	held := make([]miniometrics.Bucket, 0, len(buckets))
@@ -101,5 +104,30 @@ func (g *Gateway) minioFamilies(ctx context.Context, page string, view *control.
 	if err != nil {
 		return nil, err
 	}
+	if v3 {
+		return miniometrics.V3(group, gathered, held), nil
+	}
 	return miniometrics.Cluster(gathered, held), nil
+}
+
+// space implements s3.Options.Space. A gateway in its own process knows only the bucket's quota.
+func (g *Gateway) space(ctx context.Context, b *catalog.Bucket) (*s3.Space, error) {
+	used, err := g.store.Load().Used(ctx, b.ID)
+	if err != nil {
+		return nil, err
+	}
+	gathered, err := g.deps.Telemetry.Registry.Gather()
+	if err != nil {
+		return nil, err
+	}
+
+	free, known := miniometrics.UsableFreeBytes(gathered)
+	capacity := used.Bytes + free
+	switch {
+	case b.MaxBytes != nil && (!known || *b.MaxBytes < capacity):
+		capacity = *b.MaxBytes
+	case !known:
+		return nil, nil
+	}
+	return &s3.Space{Capacity: capacity, Used: used.Bytes, Available: max(capacity-used.Bytes, 0)}, nil
 }

@@ -52,7 +52,7 @@ func TestMCAdmin(t *testing.T) {
 		{"Removed", "admin user remove root app"},
 		{"!", "ls ci/photos"},
 		{"!hangar seal --help", "admin kms key status root"},
-		{"!hangar server --help", "admin config set root region name=x"},
+		{"!MINIO_REGION_NAME", "admin config set root region name=x"},
 	} {
 		want, fails := strings.CutPrefix(c.want, "!")
 		out, err := harness.TryCommand(t, env, "mc", append([]string{"--no-color"}, strings.Fields(c.command)...)...)

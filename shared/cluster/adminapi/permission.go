@@ -62,6 +62,9 @@ var permissions = map[string]permission{
 	"groups":               anyOf("ListGroups"),
 	"set-group-status":     anyOf("EnableGroup"),
 
+	"set-config-kv": anyOf("ConfigUpdate"),
+	"get-config-kv": anyOf("ConfigUpdate"),
+
 	"set-bucket-quota": anyOf("SetBucketQuota"),
 	"get-bucket-quota": anyOf("GetBucketQuota"),
 

@@ -43,7 +43,7 @@ const publicReads = `{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Pri
 // differences lists all deliberate differences. Links are relative to manualPage.
 var differences = []difference{
 	{"Server", "There is no erasure coding: with [several drives](minio-server.md#several-drives) Hangar keeps each object on two of them. Drives of other machines (`http://host/data`) are refused.", nil},
-	{"Server", "`MINIO_KMS_SECRET_KEY` [encrypts](minio-server.md#encryption) all objects and secrets, not only those that ask for it. `MINIO_KMS_KES_…` has no effect.", nil},
+	{"Server", "`MINIO_KMS_SECRET_KEY` [encrypts](minio-server.md#encryption) all objects and secrets, not only those that ask for it.", nil},
 	{"Server", "The `mc` and `curl` in the image are [small substitutes](minio-server.md).", nil},
 	{"Server", "The console is Hangar's own. It takes the same user and password, and browsers that open the S3 port are redirected to it.", nil},
 	{"Server", "`mc admin` has the commands [listed below](#mc-admin). Any other names the command of Hangar to use instead.",
@@ -52,7 +52,7 @@ var differences = []difference{
 		statusOf(root, call("PUT", adminAPI+"set-bucket-quota", "bucket=probe", `{"rate":1000000,"quotatype":"hard"}`))},
 	{"Server", "Without `MINIO_SITE_REGION` the region is `us-east-1`, also in event records, where MinIO leaves it empty.", nil},
 
-	{"Objects", "A key may contain `//`, and `a` may exist beside `a/b`, as on AWS.", statusOf(root, call("PUT", probeBucket+"/a//b", "", "x"))},
+	{"Objects", "A key that does not [begin with a slash](minio-settings.md#requests) may contain `//`, and `a` may exist beside `a/b`, as on AWS.", statusOf(root, call("PUT", probeBucket+"/a//b", "", "x"))},
 	{"Objects", "A folder in which every object is deleted disappears from listings, also in a versioned bucket.",
 		func(s *store) string {
 			statusOf(root, call("PUT", "/shared/emptied/x", "", "x"), call("DELETE", "/shared/emptied/x", "", ""))(s)
@@ -72,7 +72,7 @@ var differences = []difference{
 		statusOf(root, call("DELETE", probeBucket+"/x", "uploadId=unknown", ""))},
 	{"Objects", "S3 Select, tiering, batch jobs and the ZIP extension are not implemented ([S3 compatibility](../s3-compatibility.md)).", nil},
 
-	{"Policies", "Bucket policies that are set in Hangar, unlike [imported ones](#permissions), mean what they mean on AWS. They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written.",
+	{"Policies", "Bucket policies that are set in Hangar, unlike [imported ones](#permissions), mean what they mean on AWS, unless they have a [Deny for `*`](minio-settings.md#requests). They apply to users as well as to anonymous requests, versions need their own actions, and a missing object is 403 for a client that may not list. They read back as they were written.",
 		func(s *store) string {
 			s.send(root, call("PUT", "/anna-own", "policy=", publicReads))
 			defer s.send(root, call("DELETE", "/anna-own", "policy=", ""))

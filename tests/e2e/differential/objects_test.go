@@ -54,13 +54,22 @@ type walk struct {
 	random    *rand.Rand
 	bucket    string
 	versioned bool
+	// slashes lets keys begin with slashes, which MinIO drops.
+	slashes bool
 	// The field `present` lists the keys that have a current object.
 	present []string
 }
 
+func (w *walk) path(key string) string {
+	if w.slashes {
+		return w.bucket + pick(w.random, "/", "//", "///") + key
+	}
+	return w.bucket + "/" + key
+}
+
 func (w *walk) draw() (name string, step func(*store) string) {
 	key := pick(w.random, keys...)
-	path := w.bucket + "/" + key
+	path := w.path(key)
 	var r request
 	switch n := w.random.IntN(10); {
 	case n < 2:
@@ -73,7 +82,7 @@ func (w *walk) draw() (name string, step func(*store) string) {
 	case n < 4:
 		r = call(pick(w.random, "GET", "HEAD"), path, "", "", pick(w.random, nil, []string{"Range", "bytes=1-2"}, []string{"If-Match", `"other"`})...)
 	case n < 5 || !slices.Contains(w.present, key):
-		r = w.drawUpload(path)
+		r = w.drawUpload(path, key)
 		if !slices.Contains(w.present, key) {
 			w.present = append(w.present, key)
 		}
@@ -90,7 +99,7 @@ func (w *walk) draw() (name string, step func(*store) string) {
 	return r.String(), func(s *store) string { return s.describe(s.send(root, r)) }
 }
 
-func (w *walk) drawUpload(path string) request {
+func (w *walk) drawUpload(path, key string) request {
 	headers := slices.Concat([]string{"Content-Type", pick(w.random, "text/plain", "image/jpeg")},
 		pick(w.random, nil, []string{"X-Amz-Meta-Owner-Name", "anna & bert"}), pick(w.random, nil, []string{"Cache-Control", "no-cache"}),
 		pick(w.random, nil, []string{"X-Amz-Tagging", "state=final"}))
@@ -102,8 +111,8 @@ func (w *walk) drawUpload(path string) request {
 		if len(w.present) == 0 {
 			break
 		}
-		if source := w.bucket + "/" + pick(w.random, w.present...); source != path {
-			return call("PUT", path, "", "", "X-Amz-Copy-Source", s3utils.EncodePath(source))
+		if source := pick(w.random, w.present...); source != key {
+			return call("PUT", path, "", "", "X-Amz-Copy-Source", s3utils.EncodePath(w.path(source)))
 		}
 	}
 	return call("PUT", path, "", body, headers...)

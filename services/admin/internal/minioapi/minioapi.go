@@ -70,6 +70,9 @@ var operations = map[string]operation{
 	"GET groups":               listGroups,
 	"PUT set-group-status":     setGroupStatus,
 
+	"PUT set-config-kv": setConfig,
+	"GET get-config-kv": getConfig,
+
 	"PUT set-bucket-quota": onBucket(setQuota),
 	"GET get-bucket-quota": onBucket(getQuota),
 
@@ -101,6 +104,9 @@ func (a API) Manage(ctx context.Context, in adminapi.ManagementCall) (adminapi.M
 		status, out = describe(err)
 	} else if _, ok := out.(noContent); ok {
 		return adminapi.ManagementAnswer{Status: http.StatusNoContent}, nil
+	}
+	if text, ok := out.(plainText); ok {
+		return adminapi.ManagementAnswer{Status: status, Body: []byte(text)}, nil
 	}
 	if out == nil {
 		return adminapi.ManagementAnswer{Status: status}, nil

@@ -37,6 +37,8 @@ type Form struct {
 	// File is the content of the field named "file". Reading File returns io.EOF only after the
 	// closing boundary, so a truncated file is an error.
 	File io.Reader
+	// FileType is the Content-Type of that field, and may be empty.
+	FileType string
 }
 
 // Read parses the form in a request body up to the start of the uploaded file.
@@ -64,6 +66,7 @@ func Read(contentType string, body io.Reader) (*Form, error) {
 		if name == "file" {
 			head.inFile = true
 			form.File = part
+			form.FileType = part.Header.Get("Content-Type")
 			if file, ok := about["filename"]; ok {
 				err = form.expandFilename(file[strings.LastIndexAny(file, `/\`)+1:])
 			}

@@ -46,6 +46,8 @@ var encryptedCommands = map[string]struct{ body, answer bool }{
 	"idp/builtin/policy/attach":   {body: true, answer: true},
 	"idp/builtin/policy/detach":   {body: true, answer: true},
 	"idp/builtin/policy-entities": {answer: true},
+	"set-config-kv":               {body: true},
+	"get-config-kv":               {answer: true},
 	"set-remote-target":           {body: true},
 }
 
@@ -261,6 +263,9 @@ func (a *API) forward(ctx context.Context, call adminapi.ManagementCall, secret 
 			return nil, errors.Join(fault.New(fault.Internal, "encrypt an answer"), err)
 		}
 		kind = "application/octet-stream"
+	}
+	if answer.Status == http.StatusOK && call.Command == "set-config-kv" {
+		resp.Set("X-Minio-Config-Applied", "true") // otherwise mc asks for a restart
 	}
 	if len(resp.Body) > 0 {
 		resp.Set("Content-Type", kind)

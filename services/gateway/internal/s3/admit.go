@@ -31,6 +31,9 @@ func (a *API) admit(x *exchange) error {
 	if a.Lenient {
 		x.caller.standardizeHeaders()
 	}
+	if err := x.caller.resolveKeys(); err != nil {
+		return err
+	}
 	if x.route.need == access.Known {
 		err = a.admitToService(x.caller)
 	} else {

@@ -58,6 +58,10 @@ type Options struct {
 	IgnoreACLs bool
 	// Lenient accepts harmless mistakes that MinIO accepts and AWS refuses: see lenient.go.
 	Lenient bool
+	// MinIO gives MinIO's users its behaviour where that conflicts with AWS's: see expectsMinIO.
+	MinIO bool
+	// Space is needed with MinIO. It returns nil if the free space is unknown.
+	Space func(context.Context, *catalog.Bucket) (*Space, error)
 	// CORSOrigins are those whose pages may use buckets without CORS rules.
 	CORSOrigins []string
 	// Watch tells clients of changes as they happen; nil: nobody can watch.
@@ -84,6 +88,7 @@ func New(o Options) *API {
 	}
 	a := &API{Options: o, verifier: o.Verifier("s3")}
 	a.verifier.Version2 = o.SignatureV2
+	a.verifier.OptionalHash = o.MinIO
 	a.shared = sharedWith(o.CORSOrigins)
 	return a
 }

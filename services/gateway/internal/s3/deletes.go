@@ -117,6 +117,9 @@ func (a *API) deleteObjects(c *call) (*httpd.Response, error) {
 	if len(doc.Objects) == 0 || len(doc.Objects) > maxPage {
 		return nil, fail(malformedXML, "")
 	}
+	if err := c.resolveDeletions(doc.Objects); err != nil {
+		return nil, err
+	}
 	entries := distinct(doc.Objects)
 	bypass, err := c.bypass()
 	if err != nil {

@@ -34,7 +34,7 @@ func (a *API) postObject(x *exchange) (*httpd.Response, error) {
 	if form.Fields["key"] == "" {
 		return nil, missingField("key")
 	}
-	if err := a.admitForm(x, form.Fields); err != nil {
+	if err := a.admitForm(x, form); err != nil {
 		return nil, err
 	}
 	c := x.call
@@ -107,7 +107,8 @@ func (r *request) form() (*htmlform.Form, error) {
 
 // admitForm authenticates and authorizes a POST upload, for the access key that signed the form's
 // policy.
-func (a *API) admitForm(x *exchange, fields map[string]string) error {
+func (a *API) admitForm(x *exchange, form *htmlform.Form) error {
+	fields := form.Fields
 	identity, err := a.Identify(x.ctx, x.view, func() (*sigv4.Identity, error) { return a.verifyFormSignature(fields) })
 	if err != nil {
 		return err
@@ -116,9 +117,14 @@ func (a *API) admitForm(x *exchange, fields map[string]string) error {
 		return err
 	}
 	// From here on, the request is treated as the equivalent PUT.
-	x.at.key = fields["key"]
 	if x.headers, err = x.formHeaders(fields); err != nil {
 		return err
+	}
+	if x.at.key, err = x.caller.storedKey(target{x.at.bucket, fields["key"]}, "", ""); err != nil {
+		return err
+	}
+	if _, named := fields["content-type"]; a.MinIO && !named && isPassiveType(form.FileType) {
+		x.headers = append(x.headers, sigv4.Header{Name: "content-type", Value: form.FileType})
 	}
 	x.call, err = x.caller.authorizeBucket()
 	return err

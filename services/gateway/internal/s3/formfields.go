@@ -3,6 +3,7 @@ package s3
 import (
 	"encoding/xml"
 	"maps"
+	"mime"
 	"net/http"
 	"net/url"
 	"slices"
@@ -76,4 +77,17 @@ func formTags(document string) (string, error) {
 		tags.Add(tag.Key, tag.Value)
 	}
 	return tags.Encode(), nil
+}
+
+// isPassiveType reports whether a Content-Type is valid, and cannot make a browser run scripts. No
+// POST policy covers the type of the file part, so it must not turn an upload into a web page.
+func isPassiveType(value string) bool {
+	const maxBytes = 256
+	name, _, err := mime.ParseMediaType(value)
+	kind, subtype, found := strings.Cut(name, "/")
+	if err != nil || !found || len(value) > maxBytes || !noControl(value) || strings.ContainsAny(value, ",*") {
+		return false
+	}
+	active := []string{"html", "xml", "xsl", "script", "unknown"} // browsers guess the type of "unknown"
+	return kind != "multipart" && !slices.ContainsFunc(active, func(suffix string) bool { return strings.HasSuffix(subtype, suffix) })
 }

@@ -55,6 +55,7 @@ func standardDocument(op string, raw []byte) []byte {
 		return rename("MFADelete", "MfaDelete")
 	case "PutBucketLifecycleConfiguration":
 		return lifecycleRule.ReplaceAllFunc(rename("BucketLifecycleConfiguration", "LifecycleConfiguration"), func(rule []byte) []byte {
+			rule = standardNoncurrent(rule)
 			if bytes.Contains(rule, []byte("<Filter")) || bytes.Contains(rule, []byte("<Prefix")) {
 				return rule
 			}
@@ -62,6 +63,22 @@ func standardDocument(op string, raw []byte) []byte {
 		})
 	}
 	return raw
+}
+
+var keepsVersions = regexp.MustCompile(`<NewerNoncurrentVersions>[1-9]`)
+
+// standardNoncurrent gives MinIO's "keep N versions" the number of days that AWS requires. As in a
+// takeover that is one day, so versions are never deleted sooner than in MinIO.
+func standardNoncurrent(rule []byte) []byte {
+	const element = "<NoncurrentVersionExpiration>"
+	if !keepsVersions.Match(rule) {
+		return rule
+	}
+	rule = bytes.Replace(rule, []byte("<NoncurrentDays>0</NoncurrentDays>"), nil, 1)
+	if bytes.Contains(rule, []byte("<NoncurrentDays")) {
+		return rule
+	}
+	return bytes.Replace(rule, []byte(element), []byte(element+"<NoncurrentDays>1</NoncurrentDays>"), 1)
 }
 
 // emptyPolicy reports whether a policy has an empty list of statements, by which applications make

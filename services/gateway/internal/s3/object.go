@@ -122,6 +122,9 @@ func (a *API) read(c *call, headOnly bool) (*httpd.Response, error) {
 		}
 		return nil, errors.Join(denied(notInObjectACL), err)
 	}
+	if errors.Is(err, objects.ErrNoSuchKey) && c.readsVeeamFile() {
+		return a.veeamFile(c)
+	}
 	if err != nil {
 		return nil, c.readFailed(err, &info)
 	}

@@ -16,7 +16,11 @@ func (a *API) getPolicy(c *call) (*httpd.Response, error) {
 	if c.bucket.Policy == nil {
 		return a.getConfiguration(c)
 	}
-	return c.respondBody("application/json", []byte(c.bucket.Policy.String())), nil
+	text := c.bucket.Policy.String()
+	if c.expectsMinIO() {
+		text = c.bucket.Policy.Written()
+	}
+	return c.respondBody("application/json", []byte(text)), nil
 }
 
 func (a *API) putPolicy(c *call) (*httpd.Response, error) {
@@ -35,6 +39,9 @@ func (a *API) putPolicy(c *call) (*httpd.Response, error) {
 		text = policy.Respell(text)
 	}
 	doc, err := policy.ForBucket(text, c.at.bucket)
+	if err == nil && c.expectsMinIO() {
+		doc, err = doc.AsInMinIO(c.bucket.Policy)
+	}
 	if err != nil {
 		return nil, fail(malformedPolicy, "%s", err)
 	}

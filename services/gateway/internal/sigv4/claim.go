@@ -1,6 +1,8 @@
 package sigv4
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +61,7 @@ func (c *claim) wrong(format string, args ...any) error {
 const expectedCredential = "the Credential is mal-formed; expecting \"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\"."
 
 // readClaim finds the signature of a request, wherever it stands.
-func (s *scratch) readClaim(r *Request) (*claim, error) {
+func (s *scratch) readClaim(r *Request, optionalHash bool) (*claim, error) {
 	for _, name := range [...]string{"host", "authorization", "date", "x-amz-date",
 		"x-amz-content-sha256", "x-amz-security-token"} {
 		if _, n := r.Headers.Get(name); n > 1 {
@@ -76,7 +78,7 @@ func (s *scratch) readClaim(r *Request) (*claim, error) {
 	case strings.HasPrefix(auth, "AWS "):
 		return s.readVersion2Headers(r, auth)
 	case inHeader > 0:
-		return s.readHeaders(r, auth)
+		return s.readHeaders(r, auth, optionalHash)
 	case inQuery:
 		return s.readParams(r)
 	case s.hasParam("AWSAccessKeyId") || s.hasParam("Signature"):
@@ -86,7 +88,7 @@ func (s *scratch) readClaim(r *Request) (*claim, error) {
 }
 
 // readHeaders reads the claim of a request signed in its headers.
-func (s *scratch) readHeaders(r *Request, auth string) (*claim, error) {
+func (s *scratch) readHeaders(r *Request, auth string, optionalHash bool) (*claim, error) {
 	s.claim = claim{}
 	c := &s.claim
 	if err := c.parseAuthorization(auth); err != nil {
@@ -94,7 +96,11 @@ func (s *scratch) readHeaders(r *Request, auth string) (*claim, error) {
 	}
 	c.token, _ = r.Headers.Get("x-amz-security-token")
 	var n int
-	if c.payload, n = r.Headers.Get("x-amz-content-sha256"); n == 0 {
+	c.payload, n = r.Headers.Get("x-amz-content-sha256")
+	if n == 0 && optionalHash {
+		c.payload = fmt.Sprintf("%x", sha256.Sum256(nil))
+		c.framed = UnsignedPayload
+	} else if n == 0 {
 		return nil, invalid(ErrInvalidRequest, "Missing required header for this request: x-amz-content-sha256")
 	}
 	if stamp, n := r.Headers.Get("x-amz-date"); n == 1 {

@@ -9,6 +9,7 @@ package sigv4
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,9 @@ type Verifier struct {
 	Service string // "s3", or any other: see matches
 	// Version2 takes signatures of that version as well.
 	Version2 bool
+	// OptionalHash accepts a request without x-amz-content-sha256 that is signed with the hash of an
+	// empty body, as curl 7 sends it. Its body counts as unsigned.
+	OptionalHash bool
 	// Secret returns the secret of an access key. An error of kind
 	// fault.NotFound means that there is no such key or that it is disabled;
 	// any other is passed on.
@@ -77,7 +81,7 @@ func (v *Verifier) Verify(r *Request) (*Identity, error) {
 	if err := s.parseQuery(r.RawQuery); err != nil {
 		return nil, err
 	}
-	c, err := s.readClaim(r)
+	c, err := s.readClaim(r, v.OptionalHash)
 	if err != nil {
 		return nil, err
 	}
@@ -111,6 +115,8 @@ func (v *Verifier) Verify(r *Request) (*Identity, error) {
 	switch {
 	case !known:
 		return nil, unknownKey(c)
+	case !matches && s.signedAsHead(r, c, &key):
+		return nil, errors.Join(s.mismatch(r, c), ErrHeadAsGet)
 	case !matches:
 		return nil, s.mismatch(r, c)
 	}

@@ -188,7 +188,7 @@ func (o *Options) Who(id *sigv4.Identity) (who access.Who, err error) {
 // MinIO's meaning.
 func SessionPolicy(parent *catalog.Key, text string) (*policy.Document, error) {
 	if access.UserOfMinIO(parent) {
-		return policy.OfMinIO([]byte(text))
+		return policy.SessionOfMinIO([]byte(text))
 	}
 	return policy.ForKey([]byte(text))
 }
@@ -260,6 +260,8 @@ func (o *Options) RecordDenial(r *httpd.Request, e *Error, err error) {
 			}
 			if _, unusable := access.Key(o.View(), id, o.Now()); errors.Is(err, sigv4.ErrInvalidAccessKeyID) {
 				d.Reason = access.Reason(unusable)
+			} else if errors.Is(err, sigv4.ErrHeadAsGet) {
+				d.Reason = sigv4.ErrHeadAsGet.Error()
 			} else if d.ClaimedKey != "" && errors.Is(err, sigv4.ErrSignatureDoesNotMatch) {
 				d.Reason = "the signature matches no valid secret of the access key " + id + ": the secret is wrong or was rotated, or a proxy changed the request"
 			}

@@ -32,6 +32,9 @@ func (r *reader) inherit(stored Stored) {
 		case stored.Applied || s.Kind == minioconfig.Unsupported:
 			r.vars[name] = stored.Values[name]
 			r.inherited[name] = true
+		case s.Becomes == "HANGAR_UPLOAD_EXPIRY": // the default could abort uploads sooner than MinIO did
+			r.vars[name] = stored.Values[name]
+			r.inherited[name] = true
 		case name == minioconfig.RootAccess:
 			r.Unsupported = append(r.Unsupported, Unsupported{name, "MinIO had disabled the root user (api root_access=off), and the takeover enabled it again. " +
 				"Set " + name + "=off, and look for unknown keys in hangar key list. To keep the root user, set it to on"})
