@@ -277,6 +277,7 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 	for _, node := range nodes {
 		sending.Go(func() { outcomes <- w.send(ctx, node) })
 	}
+	began := time.Now()
 	recheck := time.NewTicker(silence / 2)
 	defer recheck.Stop()
 	for flying := slices.Clone(nodes); len(flying) > 0; {
@@ -289,7 +290,7 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 			to.lost = nil
 		}
 		if !q.reached() {
-			if len(flying) > 0 && len(q.open()) > len(flying) && c.health.stalled(flying, q.open(), w.block, to.crossOnce) || c.health.quorumUnreachable(q) {
+			if w.shouldAbandon(flying, time.Since(began)) || c.health.quorumUnreachable(q) {
 				break
 			}
 			continue
@@ -303,6 +304,26 @@ func (w *write) attempt(ctx context.Context, decided func(error)) (asked int, er
 		}
 	}
 	return len(nodes), nil
+}
+
+// shouldAbandon reports whether to cancel the running transfers of an attempt without a quorum, so that
+// the next attempt can try the other replicas.
+//
+// If this write has already found all of those down, slow transfers are its best chance, and each
+// attempt gives them more time. Otherwise a node that refuses at once would end every attempt before
+// the slow nodes could answer, and they would count as stalled forever.
+func (w *write) shouldAbandon(flying []object.NodeID, elapsed time.Duration) bool {
+	c, q := w.client, w.quorum
+	if len(flying) == 0 || len(q.open()) <= len(flying) || !c.health.stalled(flying, q.open(), w.block, w.crossOnce) {
+		return false
+	}
+
+	others := slices.DeleteFunc(q.open(), func(n object.NodeID) bool { return slices.Contains(flying, n) })
+	untried := slices.ContainsFunc(others, func(n object.NodeID) bool { return q.failed[n] == nil })
+	if untried || !c.health.absent(others) {
+		return true
+	}
+	return elapsed >= min(time.Duration(w.attempts.Load())*silence, c.opts.AttemptTimeout)
 }
 
 // send sends the block to one replica.

@@ -7,12 +7,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blockrpc"
 	"hangar.example/hangar.git/shared/blocks/blockapi/blocktest"
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/layout"
 	"hangar.example/hangar.git/shared/domain/object"
+	"hangar.example/hangar.git/shared/wire/patience"
 	"hangar.example/hangar.git/shared/wire/rpc"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 // TestSlowLinksDoNotTimeOut checks that timeouts apply only to transfers without progress. A block
@@ -83,5 +86,49 @@ func TestWriteTimeout(t *testing.T) {
 		if took := time.Since(began); !fault.Is(err, fault.Unavailable) || took < limit || took > 2*limit {
 			t.Errorf("after %v: %v", took, err)
 		}
+	})
+}
+
+// With one replica down, a write needs both others, even if their disks pause or are slow.
+func TestSlowReplicasAreAwaitedWhileOneIsDown(t *testing.T) {
+	for name, delay := range map[string]func(sinceStart time.Duration) time.Duration{
+		"one pause":  func(sinceStart time.Duration) time.Duration { return max(2*time.Second-sinceStart, time.Millisecond) },
+		"slow disks": func(time.Duration) time.Duration { return 2700 * time.Millisecond },
+	} {
+		t.Run(name, func(t *testing.T) {
+			rpctest.OnFakeClock(t, func(t *testing.T) {
+				c := newCluster(t, 3, 3, nil, blockrpc.Options{})
+				defer time.Sleep(time.Minute) // lets the abandoned requests end
+
+				began := time.Now()
+				c.nodes[c.ids[0]].Before(failing(fault.Unavailable))
+				for _, id := range c.ids[1:] {
+					c.nodes[id].Before(func(ctx context.Context, _ string) error {
+						return patience.Sleep(ctx, delay(time.Since(began)))
+					})
+				}
+
+				for i := range 3 {
+					if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000)); err != nil {
+						t.Errorf("write %d: got %v after %v, want success on two replicas", i, err, time.Since(began))
+					}
+				}
+			})
+		})
+	}
+}
+
+// A hung replica must not keep a write from a replica that restarts meanwhile.
+func TestReturningReplicaIsTriedWhileOneHangs(t *testing.T) {
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{AttemptTimeout: time.Minute})
+		defer time.Sleep(2 * time.Minute) // lets the abandoned requests end
+
+		c.nodes[c.ids[0]].Before(down)
+		c.nodes[c.ids[1]].Before(failing(fault.Unavailable))
+		time.AfterFunc(5*time.Second, func() { c.nodes[c.ids[1]].Before(nil) })
+
+		_, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(1000))
+		require.NoError(t, err)
 	})
 }
