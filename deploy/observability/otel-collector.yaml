@@ -1,5 +1,6 @@
 # Takes traces of Hangar's processes (OTEL_EXPORTER_OTLP_ENDPOINT=http://otel-collector:4318),
-# and keeps those that failed, were slow or continue an application's trace, and 5 % of the rest.
+# and keeps all of them up to the gateways' HANGAR_TRACE_RATE. Above that rate it keeps the traces that
+# failed, were slow or continue an application's trace, and 5 % of the rest.
 # Written for version 0.165 of the collector's contrib distribution.
 receivers:
   otlp:
@@ -18,6 +19,7 @@ processors:
     num_traces: 10000
     decision_cache: {sampled_cache_size: 100000}
     policies:
+      - {name: within-rate, type: trace_state, trace_state: {key: hangar, values: [keep]}}
       - {name: failed, type: status_code, status_code: {status_codes: [ERROR]}}
       - {name: slow, type: latency, latency: {threshold_ms: 1000}}
       - {name: continued, type: boolean_attribute, boolean_attribute: {key: hangar.caller_sampled, value: true}}

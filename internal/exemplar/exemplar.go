@@ -6,11 +6,17 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
+
+	"hangar.example/hangar.git/internal/tracequota"
 )
 
-// Observe records a duration, with the trace id as its exemplar if the span is sampled.
+// slow is the duration above which the shipped collector keeps every trace.
+const slow = time.Second
+
+// Observe records a duration, with the trace id as its exemplar if the collector is sure to keep the trace.
 func Observe(histogram prometheus.Observer, took time.Duration, span trace.SpanContext) {
-	if h, ok := histogram.(prometheus.ExemplarObserver); ok && span.IsSampled() {
+	kept := span.IsSampled() && (!tracequota.Exceeded(span) || took.Truncate(time.Millisecond) > slow)
+	if h, ok := histogram.(prometheus.ExemplarObserver); ok && kept {
 		h.ObserveWithExemplar(took.Seconds(), prometheus.Labels{"trace_id": span.TraceID().String()})
 		return
 	}

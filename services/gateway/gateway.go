@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hangar.example/hangar.git/internal/tracequota"
 	"hangar.example/hangar.git/services/gateway/internal/changes"
 	"hangar.example/hangar.git/services/gateway/internal/httpd"
 	"hangar.example/hangar.git/services/gateway/internal/items"
@@ -78,6 +79,7 @@ type Config struct {
 	BlockBytes     config.Bytes    `env:"HANGAR_BLOCK_BYTES" envDefault:"1048576" desc:"Size in bytes of the blocks that larger objects are split into"`
 	WriteMemory    config.Bytes    `env:"HANGAR_WRITE_MEMORY" envDefault:"67108864" desc:"Memory for data that is being written to block nodes, in bytes or as 64MiB"`
 	TraceNames     bool            `env:"HANGAR_TRACE_NAMES" envDefault:"false" desc:"Include the names of buckets and keys in traces. Everybody who can read the traces then sees them"`
+	TraceRate      uint16          `env:"HANGAR_TRACE_RATE" envDefault:"20" desc:"Requests per second, for each API of a gateway, whose traces the shipped collector always keeps. Above that rate it keeps errors, slow requests and a sample"`
 	K2VAddr        string          `env:"HANGAR_K2V_ADDR" envDefault:":3904" empty:"true" desc:"Address of the K2V API; empty turns it off"`
 	K2VRequests    int             `env:"HANGAR_K2V_MAX_REQUESTS" envDefault:"512" desc:"Maximum concurrent K2V requests per access key, excluding waiting polls; further requests get SlowDown. An additional third is reserved for other keys"`
 	K2VPolls       int             `env:"HANGAR_K2V_MAX_POLLS" envDefault:"16384" desc:"Maximum waiting K2V polls per access key; further polls get SlowDown. An additional third is reserved for other keys"`
@@ -323,7 +325,7 @@ func (g *Gateway) apiOptions(seen *metrics) webapi.Options {
 	t := g.deps.Telemetry
 	return webapi.Options{
 		View: func() access.Directory { return g.deps.View() }, Await: g.deps.Await, Fresh: g.deps.Fresh, Region: g.deps.View().Cluster.Region,
-		Log: t.Logger, Tracer: t.Tracers.Tracer("hangar/services/gateway"), TraceNames: g.cfg.TraceNames,
+		Log: t.Logger, Tracer: tracequota.Limit(t.Tracers.Tracer("hangar/services/gateway"), int(g.cfg.TraceRate)), TraceNames: g.cfg.TraceNames,
 		Observe: func(o webapi.Outcome) {
 			seen.observe(o)
 			g.traffic.observe(o)

@@ -27,7 +27,13 @@ func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) strin
 	setting := func(name string) string {
 		return cmp.Or(getenv(prefix+"TRACES_"+name), getenv(prefix+name))
 	}
-	if setting("ENDPOINT") == "" || getenv("OTEL_TRACES_EXPORTER") == "none" ||
+	// A Compose profile can start a collector, but cannot set the variables of other services. The name
+	// lacks the prefix HANGAR_, because the image of an earlier release would refuse it.
+	optional := ""
+	if setting("ENDPOINT") == "" {
+		optional = getenv("OTEL_OPTIONAL_COLLECTOR")
+	}
+	if setting("ENDPOINT")+optional == "" || getenv("OTEL_TRACES_EXPORTER") == "none" ||
 		strings.EqualFold(getenv("OTEL_SDK_DISABLED"), "true") {
 		return noop.NewTracerProvider(), func(context.Context) error { return nil }, nil
 	}
@@ -40,6 +46,9 @@ func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) strin
 		fallthrough
 	case "http/protobuf", "":
 		client = otlptracehttp.NewClient()
+	}
+	if optional != "" {
+		client = otlptracehttp.NewClient(otlptracehttp.WithEndpoint(optional), otlptracehttp.WithInsecure())
 	}
 	exporter, err := otlptrace.New(ctx, client)
 	if err != nil {
@@ -61,6 +70,14 @@ func newTracers(ctx context.Context, log *slog.Logger, getenv func(string) strin
 	case err != nil:
 		return nil, nil, err
 	}
-	provider := sdk.NewTracerProvider(sdk.WithBatcher(exporter), sdk.WithResource(res))
-	return provider, provider.Shutdown, nil
+	exporting := sdk.NewTracerProvider(sdk.WithBatcher(exporter), sdk.WithResource(res))
+	if optional == "" {
+		return exporting, exporting.Shutdown, nil
+	}
+
+	pausing := &pausingProvider{TracerProvider: exporting}
+	stopWatching := pausing.watchCollector(ctx, optional)
+	return pausing, func(ctx context.Context) error {
+		return errors.Join(stopWatching(), exporting.Shutdown(ctx))
+	}, nil
 }
