@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -131,6 +132,7 @@ func (s *Service) look() (all nodeapi.Disk, dirs []nodeapi.Directory) {
 		if sum == nil {
 			sum = &nodeapi.Disk{FileSystem: on.FileSystem}
 			disks[on.FileSystem] = sum
+			all.Devices = strings.TrimSpace(all.Devices + " " + on.Devices)
 		}
 		sum.FreeBytes, sum.TotalBytes = min(sum.FreeBytes+free, d.FreeBytes), min(sum.TotalBytes+size, d.SizeBytes)
 	}

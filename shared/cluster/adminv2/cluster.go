@@ -22,6 +22,8 @@ type ClusterHealth struct {
 	Warnings []string      `json:"warnings"`
 	Problems []Problem     `json:"problems" jsonschema:"the current problems, most severe first"`
 	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
+	// SharedStorage is not among the problems, so that health checks of a cluster on one disk pass.
+	SharedStorage string `json:"sharedStorage,omitempty" jsonschema:"a warning if replicas of the same data are on one physical device"`
 }
 
 // ClusterStatus is the answer of GetClusterStatus.
@@ -43,6 +45,8 @@ type ClusterStatus struct {
 	// Overview and Disks extend Garage's API.
 	Overview *Overview     `json:"overview,omitempty" jsonschema:"only in a cluster of joined machines"`
 	Disks    *DiskOverview `json:"disks,omitempty" jsonschema:"only with hangar server --disks"`
+	// SharedStorage is not among the problems, so that health checks of a cluster on one disk pass.
+	SharedStorage string `json:"sharedStorage,omitempty" jsonschema:"a warning if replicas of the same data are on one physical device"`
 }
 
 // NodeStatus is a node and its role.

@@ -158,6 +158,8 @@ type Disk struct {
 	TotalBytes int64 `json:"totalBytes"`
 	// FileSystem is the same for all nodes whose room is the same; empty: unknown.
 	FileSystem string `json:"fileSystem,omitempty"`
+	// Devices lists the physical devices as MACHINE/NAME, separated by spaces; empty: unknown.
+	Devices string `json:"devices,omitempty"`
 	// PendingBlocks counts the blocks that the node has yet to fetch, or to hand over as a witness.
 	PendingBlocks int64 `json:"pendingBlocks,omitempty"`
 	// Unfilled counts the partitions that the node has yet to copy, and FillPercent is its progress.

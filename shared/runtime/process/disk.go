@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
+	"time"
 
+	"hangar.example/hangar.git/internal/blockdev"
 	"hangar.example/hangar.git/shared/cluster/nodeapi"
 	"hangar.example/hangar.git/shared/disk/freespace"
 	"hangar.example/hangar.git/shared/disk/osfile"
@@ -23,10 +26,40 @@ func Disk(dir string) (d nodeapi.Disk, err error) {
 	if err != nil {
 		return d, err
 	}
-	if m := bootID(); m != "" {
-		d.FileSystem = fmt.Sprintf("%s-%x", m, info.Device)
+	machine := bootID()
+	if machine == "" {
+		return d, nil
+	}
+
+	backing := backingOf(dir, info.Device)
+	d.FileSystem = fmt.Sprintf("%s-%x", machine, info.Device)
+	if backing.Pool != "" {
+		d.FileSystem = machine + "-" + backing.Pool
+	}
+	for _, device := range backing.Devices {
+		d.Devices = strings.TrimSpace(d.Devices + " " + machine + "/" + device)
 	}
 	return d, nil
+}
+
+// backings caches blockdev.Resolve by directory, because each status request measures every disk.
+var backings sync.Map
+
+type cachedBacking struct {
+	blockdev.Backing
+	device uint64
+	at     time.Time
+}
+
+// backingOf notices a new mount at once, and a changed pool or volume group within a minute.
+func backingOf(dir string, device uint64) blockdev.Backing {
+	entry, _ := backings.Load(dir)
+	cached, ok := entry.(cachedBacking)
+	if !ok || cached.device != device || time.Since(cached.at) > time.Minute {
+		cached = cachedBacking{blockdev.Resolve(dir), device, time.Now()}
+		backings.Store(dir, cached)
+	}
+	return cached.Backing
 }
 
 // bootID returns the kernel's boot id, which all containers on a machine share and which changes at

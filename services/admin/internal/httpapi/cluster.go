@@ -32,7 +32,7 @@ func getClusterStatus(c call) (adminv2.ClusterStatus, error) {
 	if err != nil {
 		return adminv2.ClusterStatus{}, err
 	}
-	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Problems: h.Problems, Disks: h.Disks, Warnings: h.Findings(false)}
+	v, status := c.s.ops.View(), adminv2.ClusterStatus{Nodes: []adminv2.NodeStatus{}, Problems: h.Problems, Disks: h.Disks, SharedStorage: h.SharedStorage, Warnings: h.Findings(false)}
 	heard := map[object.NodeID]bool{}
 	for _, n := range c.s.ops.Nodes() {
 		heard[n.ID] = true

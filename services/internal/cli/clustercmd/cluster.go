@@ -158,6 +158,9 @@ func printNotes(p *terminal.Page, s adminv2.ClusterStatus) {
 	if s.Change != nil {
 		printChange(p, s.Change, time.Since(s.Change.StartedAt) > heldAfter)
 	}
+	if s.SharedStorage != "" && s.Disks == nil { // the summary of the disks says it too
+		p.Line(terminal.Warn(s.SharedStorage))
+	}
 	printProblems(p, s.Problems, s.Warnings)
 }
 

@@ -275,7 +275,7 @@ func (s *Set) prepare(path string, replaced *disk) (*disk, error) {
 	case dir.locked || dir.used && dir.marker.Store != s.m.Store && (dir.manifest == nil || dir.manifest.Store != s.m.Store):
 		return nil, fmt.Errorf("%s is in use, or has files of another store: name an empty directory", path)
 	}
-	err := cmp.Or(checkMounted(path, online), s.o.Check(path))
+	err := cmp.Or(checkMounted(path, online), checkNotSystemDisk(path, s.o.Dir, online), s.o.Check(path))
 	if err == nil && dir.used {
 		err = setAside(path, catalog.StorageServices...)
 	}

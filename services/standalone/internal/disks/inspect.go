@@ -85,13 +85,33 @@ func (d directory) verify() error {
 // system on which one of the other disks is mounted.
 func checkMounted(path string, others []string) error {
 	path, device := existingAncestor(path)
+	if slices.ContainsFunc(others, func(other string) bool { return mountedOn(other, device) }) {
+		return refuseEmpty(path)
+	}
+	return nil
+}
+
+// checkNotSystemDisk recognizes a bare mount point behind a container's bind mount: an empty directory
+// on the file system of the data directory, which none of the other disks uses.
+func checkNotSystemDisk(path, dataDir string, others []string) error {
+	_, system := existingAncestor(dataDir)
+	onSystem := func(dir string) bool {
+		_, device := existingAncestor(dir)
+		return device == system
+	}
+	if dataDir == "" || !onSystem(path) || slices.ContainsFunc(others, onSystem) {
+		return nil
+	}
+
+	path, _ = existingAncestor(path)
+	return refuseEmpty(path)
+}
+
+func refuseEmpty(path string) error {
 	if entries, err := os.ReadDir(path); err != nil || len(entries) > 0 {
 		return err
 	}
-	if slices.ContainsFunc(others, func(other string) bool { return mountedOn(other, device) }) {
-		return fmt.Errorf("%s is an empty directory, and no disk is mounted there: mount it. To use the directory as it is, first run: touch %s", path, shell.Path(filepath.Join(path, "no-disk")))
-	}
-	return nil
+	return fmt.Errorf("%s is an empty directory, and no disk is mounted there: mount it, and restart Hangar's container if it has one. To use the directory as it is, first run: touch %s", path, shell.Path(filepath.Join(path, "no-disk")))
 }
 
 func existingAncestor(path string) (ancestor string, device uint64) {

@@ -4,7 +4,7 @@ import { link, may } from './app.js';
 import { icon, disk, spark, chart } from './chart.js';
 import { lastBackup } from './backup.js';
 import { lostPanel } from './lost.js';
-import { diskCard, safer } from './safety.js';
+import { diskCard, safer, sharedCard } from './safety.js';
 
 const states = { healthy: ['good', 'Healthy'], degraded: ['warn', 'Degraded: all requests are served, but the cluster needs attention'], unavailable: ['bad', 'Unavailable: some requests fail'] };
 
@@ -144,7 +144,7 @@ export default async function overview(place) {
   };
   const draw = async () => {
     const [health, status, layout] = await Promise.all([get('GetClusterHealth'), may('GetClusterStatus') ? get('GetClusterStatus') : { nodes: [] }, may('GetClusterLayout') && get('GetClusterLayout')]);
-    redraw(head, banner(health), health.disks ? diskCard(health.disks) : layout && safer(layout));
+    redraw(head, banner(health), health.disks ? diskCard(health.disks) : layout && safer(layout), sharedCard(health));
     lost.follow(health);
     if (status.nodes.length) redraw(body, el('h2', {}, 'Nodes'), zones(status, new Map((h?.places || []).filter((p) => p.requestsPerSecond !== null).map((p) => [p.id, p]))));
   };

@@ -27,6 +27,12 @@ export function safer(layout) {
   return headline && el('section', { class: 'card' }, el('strong', {}, headline), ' ', advice);
 }
 
+// sharedCard warns of replicas on one device. With --disks, diskCard does that.
+export function sharedCard({ sharedStorage, disks }) {
+  if (!sharedStorage || disks) return null;
+  return el('section', { class: 'card wrap' }, el('span', { class: 'tag warn' }, 'shared disk'), ' ', el('strong', {}, sharedStorage), ' Give each zone a disk or a machine of its own.');
+}
+
 const tones = { ok: 'good', offline: 'bad', unwritable: 'bad' };
 
 // diskCard shows the disks of a server with --disks, and whether one may fail.

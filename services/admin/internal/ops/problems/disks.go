@@ -33,6 +33,11 @@ func diskRoles(l *catalog.Layout) (roles []catalog.Role) {
 
 // checkDisks describes each disk, and decides whether one may fail now.
 func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node, writable map[object.NodeID]bool) {
+	shared := sharedStorage(l, nodes)
+	if shared != "" {
+		h.SharedStorage = "Replicas share a device, and its failure can lose data: " + shared + "."
+	}
+
 	roles := diskRoles(l)
 	if len(roles) == 0 {
 		return
@@ -46,7 +51,8 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		}
 	}
 	v := &adminv2.DiskOverview{Copies: l.Blocks.Copies(), UsableBytes: size * int64(len(l.Blocks.Assign))}
-	failed, unsafe, fileSystems := "", "", map[string]string{}
+	failed := ""
+	unsafe := shared
 	for _, r := range roles {
 		n := nodes[r.Node]
 		d := describeDisk(r, n, stored[r.Node], l.Blocks.Joint())
@@ -55,15 +61,12 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		} else if !writable[r.Node] { // the disk's metadata node
 			v.Disks[last] = d
 		}
-		switch other := fileSystems[n.FileSystem]; {
+		switch {
 		case !writable[r.Node]:
 			failed = d.Path + " is " + d.State
-		case n.FileSystem != "" && other != "" && other != d.Path:
-			unsafe = other + " and " + d.Path + " are on the same file system"
 		case d.State == "syncing":
 			unsafe = cmp.Or(unsafe, d.Path+" is catching up with the other disks")
 		}
-		fileSystems[n.FileSystem] = cmp.Or(fileSystems[n.FileSystem], d.Path)
 	}
 	redundant, spare := margins(l, writable)
 	v.Redundant, v.MayFail = redundant && unsafe == "", spare && unsafe == ""
@@ -82,6 +85,9 @@ func (h *Health) checkDisks(l *catalog.Layout, nodes map[object.NodeID]ops.Node,
 		v.Summary = "No disk may fail: each object is stored once. To add a disk, run: hangar disk add PATH"
 	default:
 		v.Summary = "No disk may fail while another node is down."
+	}
+	if caveat := unknownDevices(roles, nodes); caveat != "" && v.Redundant {
+		v.Summary = caveat + " If they are: " + v.Summary
 	}
 	h.Disks = v
 }

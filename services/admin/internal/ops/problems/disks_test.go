@@ -22,7 +22,7 @@ func healthyDisks(disks int) (*catalog.Layout, map[object.NodeID]ops.Node) {
 			id, path := object.NodeID{service[0], byte(i)}, fmt.Sprint("/mnt/", i)
 			ring.Nodes = append(ring.Nodes, id)
 			l.Roles = append(l.Roles, catalog.Role{Node: id, Service: service, Zone: "box", Disk: path, CapacityBytes: 100})
-			nodes[id] = ops.Node{Up: true, TotalBytes: 100, AvailableBytes: 100, FileSystem: path, Node: nodeapi.Node{Status: nodeapi.Status{Disk: &nodeapi.Disk{}}}}
+			nodes[id] = ops.Node{Up: true, TotalBytes: 100, AvailableBytes: 100, FileSystem: path, Node: nodeapi.Node{Status: nodeapi.Status{Disk: &nodeapi.Disk{Devices: fmt.Sprint("box/sd", i)}}}}
 		}
 	}
 	l.Blocks.LastIsWitness = disks == 3
@@ -46,6 +46,7 @@ func TestADiskMayFailOnlyWhileAllOthersAreInSync(t *testing.T) {
 		{3, blocks, func(n *ops.Node) { n.PendingBlocks = 1 }, "syncing", "catching up"},
 		{3, blocks, func(n *ops.Node) { n.Uncompared = true }, "syncing", "catching up"},
 		{3, blocks, func(n *ops.Node) { n.FileSystem = "/mnt/1" }, "ok", "same file system"},
+		{3, blocks, func(n *ops.Node) { n.Devices = "box/sd0 box/sd2" }, "ok", "/mnt/0 and /mnt/2 are on the same disk (sd2)"},
 	} {
 		l, nodes := healthyDisks(c.disks)
 		n := nodes[c.node]
@@ -90,5 +91,32 @@ func TestAReplacedDiskIsRebuiltAndNotExpectedBack(t *testing.T) {
 	h.checkStorage(&next, nodes, nil)
 	if len(h.Problems) != 1 || !strings.Contains(h.Problems[0].Message, "rebuilt") || h.Disks.Redundant || h.Disks.Disks[0].Detail != "40 %" {
 		t.Errorf("got %+v and %+v", h.Problems, h.Disks)
+	}
+}
+
+func TestUnknownDeviceQualifiesTheSummary(t *testing.T) {
+	l, nodes := healthyDisks(3)
+	nodes[object.NodeID{'b'}].Disk.Devices = ""
+
+	var h Health
+	h.checkStorage(l, nodes, nil)
+	if want := "unknown, because /mnt/0"; !strings.Contains(h.Disks.Summary, want) {
+		t.Errorf("got the summary %q, want %q in it", h.Disks.Summary, want)
+	}
+}
+
+func TestZonesOnOneDeviceAreReportedWithoutAProblem(t *testing.T) {
+	for device, want := range map[string]bool{"box/sd0": false, "other/sd1": false, "box/sd1": true} {
+		l, nodes := healthyDisks(3)
+		for i := range l.Roles {
+			l.Roles[i].Disk = ""
+		}
+		nodes[object.NodeID{'b'}].Disk.Devices = device
+
+		var h Health
+		h.checkStorage(l, nodes, nil)
+		if (h.SharedStorage != "") != want || len(h.Problems) > 0 {
+			t.Errorf("%s: got %q and the problems %v, want shared=%v and no problem", device, h.SharedStorage, h.Problems, want)
+		}
 	}
 }
