@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"hangar.example/hangar.git/services/internal/adminclient"
+	"hangar.example/hangar.git/services/internal/datadir"
 	"hangar.example/hangar.git/shared/cluster/adminv2"
 )
 
@@ -135,7 +137,20 @@ func (c *CLI) FindKey(cmd *cobra.Command, word string) (string, error) {
 	for _, k := range list {
 		all = append(all, named{k.ID, &k.Name})
 	}
+	if word == "default" && !slices.ContainsFunc(all, func(k named) bool { return *k.name == word }) {
+		word = c.firstKeyName(all)
+	}
 	return pick(all, word, leastID, "key", "hangar key list")
+}
+
+// firstKeyName returns the name of the key in credentials.json. A server calls it "default", as the
+// manual does. hangar init cluster calls it "first", which existing scripts rely on.
+func (c *CLI) firstKeyName(keys []named) string {
+	access, err := datadir.ReadAccess(adminclient.DataDir(c.Dir(), os.Environ()))
+	if err == nil && slices.ContainsFunc(keys, func(k named) bool { return k.id == access.AccessKey && *k.name == "first" }) {
+		return "first"
+	}
+	return "default"
 }
 
 // FindAdminToken finds the id of an admin token likewise.

@@ -2,11 +2,15 @@ package keycmd
 
 import (
 	"cmp"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,8 +47,8 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 			kept, _ := datadir.ReadAccess(dir) // absent when run on another machine
 			endpoint := cmp.Or(at.ConnectionParameters.S3Endpoint, kept.PublicS3, kept.S3Endpoint)
 			var ca string
-			if endpoint == kept.S3Endpoint && kept.CA != "" {
-				if ca, err = filepath.Abs(filepath.Join(dir, kept.CA)); err != nil {
+			if kept.CA != "" && (endpoint == kept.S3Endpoint || balancerUsesCA(dir, kept, endpoint)) {
+				if ca, err = c.UserPath(kept.CA); err != nil {
 					return err
 				}
 			}
@@ -59,6 +63,30 @@ that aws, restic and the SDKs read: eval "$(hangar key env phone)"`,
 			})
 		}),
 	}
+}
+
+// balancerUsesCA reports whether endpoint is another name of the Compose balancer, and its certificate
+// is from the cluster's CA.
+func balancerUsesCA(dir string, kept datadir.Access, endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil || !strings.HasSuffix(kept.S3Endpoint, ":"+cmp.Or(u.Port(), "443")) {
+		return false
+	}
+
+	file := filepath.Join(dir, "balancer", "tls.pem")
+	pair, err := tls.LoadX509KeyPair(file, file)
+	if err != nil {
+		return false
+	}
+
+	roots := x509.NewCertPool()
+	ca, err := os.ReadFile(filepath.Join(dir, kept.CA))
+	if err != nil || !roots.AppendCertsFromPEM(ca) {
+		return false
+	}
+
+	_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: u.Hostname()})
+	return err == nil
 }
 
 // printEnv writes shell export commands, with quoting that is safe for any value. Empty values are

@@ -18,12 +18,12 @@ func consoleCommand(c *command.CLI) *cobra.Command {
 expires after an hour: share it only with administrators.`,
 		Example: "  hangar console",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := c.API()
+			endpoint, err := c.UserEndpoint()
 			if err != nil {
 				return err
 			}
 			return command.Run(c, cmd, adminclient.CreateConsoleLink, func(p *terminal.Page, link adminv2.ConsoleLink) {
-				p.Line(strings.TrimSuffix(api.Endpoint, "/") + link.Path)
+				p.Line(strings.TrimSuffix(endpoint, "/") + link.Path)
 			})
 		},
 	}

@@ -63,6 +63,7 @@ directory: NAME-nats and so on.`,
 				return command.UsageError(fmt.Errorf("specify a directory for the secrets: hangar init secrets --data DIR"))
 			}
 			o.Dir = c.Dir()
+			o.Notices = cmd.ErrOrStderr()
 			return secrets.Make(o)
 		},
 	}

@@ -19,6 +19,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -55,6 +56,8 @@ type Options struct {
 	// Owner is the user id that the processes run with; -1 leaves the files to
 	// whoever makes them.
 	Owner int
+	// Notices, unless nil, gets a line for each certificate that is replaced.
+	Notices io.Writer
 }
 
 // local are names under which an endpoint is reached on its machine.
@@ -77,6 +80,9 @@ func Make(o Options) error {
 		return err
 	}
 	public := slices.Concat(strings.Fields(strings.Join(o.Hosts, " ")), local)
+	for i, host := range public {
+		public[i] = strings.Trim(host, "[]") // an IPv6 address as in a URL
+	}
 	for _, p := range []struct {
 		folder string
 		hosts  []string // none: it needs no certificate
@@ -144,7 +150,11 @@ func (m *maker) folder(name string, hosts []string) error {
 			hosts = append(hosts, h)
 		}
 	}
-	return m.writeCertificate(name, hosts)
+	if err := m.writeCertificate(name, hosts); err != nil || !exists || m.Notices == nil {
+		return err
+	}
+	_, err = fmt.Fprintf(m.Notices, "The certificate in %s was replaced, and lasts %d years. Update any copies of it, and see hangar init renew.\n", dir, certificateYears)
+	return err
 }
 
 // writeCertificate issues the certificate of a process.
@@ -236,10 +246,15 @@ func (m *maker) access() error {
 	}
 	a.AdminToken = token // a run that was cut short may have made it anew
 	a.Region = cmp.Or(m.Region, a.Region)
-	a.S3Endpoint = cmp.Or(m.S3Endpoint, a.S3Endpoint, "https://127.0.0.1:3900")
-	a.K2VEndpoint = cmp.Or(m.K2VEndpoint, a.K2VEndpoint, "https://127.0.0.1:3904")
-	a.AdminEndpoint = cmp.Or(m.AdminEndpoint, a.AdminEndpoint, "https://127.0.0.1:3903")
+	a.S3Endpoint = cmp.Or(dialable(m.S3Endpoint), a.S3Endpoint, "https://127.0.0.1:3900")
+	a.K2VEndpoint = cmp.Or(dialable(m.K2VEndpoint), a.K2VEndpoint, "https://127.0.0.1:3904")
+	a.AdminEndpoint = cmp.Or(dialable(m.AdminEndpoint), a.AdminEndpoint, "https://127.0.0.1:3903")
 	return datadir.WriteAccess(m.Dir, a)
+}
+
+// dialable replaces the wildcard address in the URL of a listener with loopback.
+func dialable(endpoint string) string {
+	return strings.NewReplacer("//0.0.0.0:", "//127.0.0.1:", "//[::]:", "//[::1]:").Replace(endpoint)
 }
 
 // once returns what the file holds; if there is none it is made.
