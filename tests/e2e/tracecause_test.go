@@ -187,7 +187,7 @@ func TestCollectorKeepsSlowAndContinuedTraces(t *testing.T) {
 		{"service:\n", "service:\n  telemetry: {metrics: {level: none}}\n"},
 	}))
 	require.Eventually(t, "the collector starts", func() error { return containsText(collector.Output(), "Everything is ready") })
-	s := harness.Start(t, exportTo("http://"+listen)...)
+	s := harness.Start(t, append(exportTo("http://"+listen), "HANGAR_TRACE_RATE=0")...)
 	require.NoError(t, put(t.Context(), harness.SDK(s.S3), "film", content(1, 64<<20))) // more than socket buffers hold
 	_, header := newTraceparent("01")
 	sendSigned(t, "s3", "", http.MethodGet, s.S3, nil, "traceparent", header)
