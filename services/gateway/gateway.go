@@ -248,7 +248,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		InlineBytes: int64(g.cfg.InlineBytes), Witnessed: g.witnessed, BlockBytes: int64(g.cfg.BlockBytes),
 		WriteMemory: int64(g.cfg.WriteMemory), ReadMemory: int64(g.cfg.ReadMemory), Spool: spool.New(g.cfg.SpoolDir, log),
 		MayWrite: g.mayWrite, Versioning: g.versioning, Retention: g.retention, Seals: g.seals, While: g.deps.While,
-		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Now: g.deps.Now,
+		Limits: g.limits, Notifications: g.notifications, Told: g.deps.Told, Watchers: g.watch, Remotes: copies, Jobs: g.workers.Set, Now: g.deps.Now,
 
 		// An older process cannot read the tags and locks of an object.
 		Attributes: g.required(feature.Versions, "An object with tags or a lock"),
