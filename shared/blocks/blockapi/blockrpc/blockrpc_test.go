@@ -462,27 +462,29 @@ func TestNoLayout(t *testing.T) {
 // TestStragglerMemoryIsBounded: a replica that never answers holds up no writer, and
 // is sent no more than there is memory for.
 func TestStragglerMemoryIsBounded(t *testing.T) {
-	const block = 10_000
-	c := newCluster(t, 3, 3, nil, blockrpc.Options{StragglerBytes: 3 * block, WriteTimeout: time.Minute, AttemptTimeout: time.Minute})
-	release := make(chan struct{})
-	var asked atomic.Int64
-	c.nodes[c.ids[0]].Before(func(ctx context.Context, _ string) error {
-		asked.Add(1)
-		select {
-		case <-release:
-		case <-ctx.Done():
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		const block = 10_000
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{StragglerBytes: 3 * block, WriteTimeout: time.Minute, AttemptTimeout: time.Minute})
+		release := make(chan struct{})
+		var asked atomic.Int64
+		c.nodes[c.ids[0]].Before(func(ctx context.Context, _ string) error {
+			asked.Add(1)
+			select {
+			case <-release:
+			case <-ctx.Done():
+			}
+			return nil
+		})
+		for range 20 {
+			if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(block)); err != nil {
+				t.Error(err)
+			}
 		}
-		return nil
+		if n := asked.Load(); n > 3 {
+			t.Errorf("the silent replica was sent %d blocks", n)
+		}
+		close(release)
 	})
-	for range 20 {
-		if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(block)); err != nil {
-			t.Error(err)
-		}
-	}
-	if n := asked.Load(); n > 3 {
-		t.Errorf("the silent replica was sent %d blocks", n)
-	}
-	close(release)
 }
 
 // TestADeadReplicaIsNotWaitedFor: writers that find the budget taken go on once it is
@@ -525,43 +527,45 @@ func TestADeadReplicaIsNotWaitedFor(t *testing.T) {
 // TestAReplicaStopsInTheMidst: a write that passed over a busy replica goes to that one
 // once another stops answering, instead of waiting for it.
 func TestAReplicaStopsInTheMidst(t *testing.T) {
-	const block = 10_000
-	c := newCluster(t, 3, 3, nil, blockrpc.Options{StragglerBytes: block, WriteTimeout: time.Minute, AttemptTimeout: time.Minute})
-	busy, stops := c.nodes[c.ids[0]], c.nodes[c.ids[1]]
-	free, asked, back := make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
-	defer close(back)
-	busy.Before(func(ctx context.Context, _ string) error {
-		select {
-		case <-free:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		const block = 10_000
+		c := newCluster(t, 3, 3, nil, blockrpc.Options{StragglerBytes: block, WriteTimeout: time.Minute, AttemptTimeout: time.Minute})
+		busy, stops := c.nodes[c.ids[0]], c.nodes[c.ids[1]]
+		free, asked, back := make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
+		defer close(back)
+		busy.Before(func(ctx context.Context, _ string) error {
+			select {
+			case <-free:
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+		if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(block)); err != nil {
+			t.Fatal(err)
+		}
+		stops.Before(func(ctx context.Context, _ string) error {
+			select {
+			case asked <- struct{}{}:
+			default:
+			}
+			select {
+			case <-back:
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+		go func() {
+			<-asked
+			close(free)
+		}()
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		if _, err := c.Put(ctx, blocktest.Owner(), blocktest.Random(block)); err != nil {
+			t.Errorf("with two replicas that answer: %v", err)
 		}
 	})
-	if _, err := c.Put(t.Context(), blocktest.Owner(), blocktest.Random(block)); err != nil {
-		t.Fatal(err)
-	}
-	stops.Before(func(ctx context.Context, _ string) error {
-		select {
-		case asked <- struct{}{}:
-		default:
-		}
-		select {
-		case <-back:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	})
-	go func() {
-		<-asked
-		close(free)
-	}()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if _, err := c.Put(ctx, blocktest.Owner(), blocktest.Random(block)); err != nil {
-		t.Errorf("with two replicas that answer: %v", err)
-	}
 }
 
 // TestANodeHearsWhatItMissed: writers tell a replica that they went on without it, once

@@ -17,6 +17,7 @@ import (
 	"hangar.example/hangar.git/shared/domain/fault"
 	"hangar.example/hangar.git/shared/domain/object"
 	"hangar.example/hangar.git/shared/wire/rpc"
+	"hangar.example/hangar.git/shared/wire/rpc/rpctest"
 )
 
 // threeZones returns a cluster of three zones with one node each. The client is in the first zone.
@@ -28,6 +29,30 @@ func threeZones(t *testing.T, rate int64, caller func(rpc.Caller) rpc.Caller) *c
 	for _, l := range lines[1:] {
 		l.Rate.Store(rate)
 	}
+	return withRemoteZones(t, c, caller)
+}
+
+// simulatedZones is threeZones for a fake clock. Each remote link carries one block at a time.
+func simulatedZones(t *testing.T, perBlock time.Duration, caller func(rpc.Caller) rpc.Caller) *cluster {
+	t.Helper()
+	c := newCluster(t, 3, 3, nil, blockrpc.Options{})
+	for _, id := range c.ids[1:] {
+		link := make(chan struct{}, 1)
+		c.nodes[id].Before(func(_ context.Context, op string) error {
+			if op == "put" {
+				link <- struct{}{}
+				time.Sleep(perBlock)
+				<-link
+			}
+			return nil
+		})
+	}
+	return withRemoteZones(t, c, caller)
+}
+
+// withRemoteZones gives a cluster a client for which only the first node is local.
+func withRemoteZones(t *testing.T, c *cluster, caller func(rpc.Caller) rpc.Caller) *cluster {
+	t.Helper()
 	client, err := blockrpc.NewClient(caller(c.caller), c.ring.Load, blockrpc.Options{Far: func(n object.NodeID) bool { return n != c.ids[0] }})
 	if err != nil {
 		t.Fatal(err)
@@ -105,29 +130,33 @@ func countCopies(c *cluster, h object.Hash, owner blockapi.Owner) (held, fetchin
 // TestSlowLinkIsCrossedOnce checks that each block is sent to only one remote zone, and that the
 // third zone fetches the block from that remote zone rather than from the writer's zone.
 func TestSlowLinkIsCrossedOnce(t *testing.T) {
-	t.Parallel()
-	const size, blocks = 200_000, 12
-	var sent putCounter
-	c := threeZones(t, 1_000_000, sent.wrap)
-	var writers sync.WaitGroup
-	for range blocks {
-		writers.Go(func() {
-			owner := blocktest.Owner()
-			h, err := c.Put(t.Context(), owner, blocktest.Random(size))
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			require.Until(t, "two copies and a third on its way", func() bool {
-				held, fetching := countCopies(c, h, owner)
-				return held == 2 && fetching == 1
-			}, require.Within(20*time.Second))
-		})
-	}
-	writers.Wait()
-	if n := sent.to(c.ids[1:]); n != blocks {
-		t.Errorf("%d blocks crossed the line %d times", blocks, n)
-	}
+	rpctest.OnFakeClock(t, func(t *testing.T) {
+		const size, blocks = 200_000, 12
+		var sent putCounter
+		c := simulatedZones(t, 200*time.Millisecond, sent.wrap)
+		var writers sync.WaitGroup
+		for range blocks {
+			writers.Go(func() {
+				owner := blocktest.Owner()
+				h, err := c.Put(t.Context(), owner, blocktest.Random(size))
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				err = require.Poll(t.Context(), func() error {
+					held, fetching := countCopies(c, h, owner)
+					return require.That(held == 2 && fetching == 1, "got %d copies and %d fetches, want 2 and 1", held, fetching)
+				}, require.Within(20*time.Second))
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		writers.Wait()
+		if n := sent.to(c.ids[1:]); n != blocks {
+			t.Errorf("%d blocks crossed the line %d times", blocks, n)
+		}
+	})
 }
 
 // TestShortPauseCausesNoResend checks that a block is not resent to another zone if its receiver
