@@ -120,7 +120,7 @@ func (s *store) goOn(ctx context.Context) {
 	c, in := s.client(), &s3.ListPartsInput{Bucket: aws.String(harness.Bucket), Key: aws.String("unfinished")}
 	uploads, err := c.ListMultipartUploads(ctx, &s3.ListMultipartUploadsInput{Bucket: in.Bucket})
 	if err != nil || len(uploads.Uploads) != 1 {
-		s.t.Fatalf("%+v, %v", uploads, err)
+		s.t.Fatalf("got %+v, %v; want one upload", uploads, err)
 	}
 	in.UploadId = uploads.Uploads[0].UploadId
 	parts, err := c.ListParts(ctx, in)

@@ -46,10 +46,10 @@ func TestLongCopiesKeepTheConnectionAlive(t *testing.T) {
 		resp := require.Value(http.ReadResponse(in, nil))(t)
 		body := bufio.NewReader(resp.Body)
 		if head, err := body.ReadString('\n'); resp.StatusCode != http.StatusOK || !strings.HasPrefix(head, "<?xml") || err != nil {
-			t.Fatalf("%d %q, %v", resp.StatusCode, head, err)
+			t.Fatalf("got %d %q, %v; want status 200 and an XML declaration", resp.StatusCode, head, err)
 		}
 		if blanks, err := body.Peek(3); string(blanks) != "   " || err != nil {
-			t.Fatalf("%q, %v", blanks, err)
+			t.Fatalf("got %q, %v; want three spaces", blanks, err)
 		}
 		return body
 	}
@@ -64,7 +64,7 @@ func TestLongCopiesKeepTheConnectionAlive(t *testing.T) {
 		store.finish <- c.err
 		rest, err := io.ReadAll(body)
 		if doc := strings.TrimLeft(string(rest), " "); err != nil || !strings.HasPrefix(doc, "<") || !strings.Contains(doc, c.want) {
-			t.Errorf("%q, %v", rest, err)
+			t.Errorf("got %q, %v; want %v", rest, err, c.want)
 		}
 	}
 	conn, in := e.wire(e.rawHead(e.signed(owner, "PUT", "/photos/to", nil, "x-amz-copy-source", "photos/from")) + "\r\n")

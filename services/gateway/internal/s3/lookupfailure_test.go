@@ -45,7 +45,7 @@ func TestFailedTagLookupGrantsNothing(t *testing.T) {
 	t.Run("tags in the headers of a download", func(t *testing.T) {
 		a := denyByUnreadableTag(t, "s3:GetObjectTagging").request(owner, http.MethodGet, "/photos/k", nil)
 		if a.StatusCode != http.StatusOK || a.Header.Get("X-Amz-Tagging-Count") != "" {
-			t.Errorf("%s %v", a.Status, a.Header)
+			t.Errorf("got %s %v; want status 200 without a tag count", a.Status, a.Header)
 		}
 	})
 	t.Run("governance bypass", func(t *testing.T) {

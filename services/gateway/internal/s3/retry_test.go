@@ -43,7 +43,7 @@ func TestFailoverIsHidden(t *testing.T) {
 	// botocore and the SDKs for JavaScript and Java wait as long as one of the retry headers says.
 	a := startFailover(t).request(owner, "PUT", "/photos/k", nil)
 	if a.StatusCode != http.StatusServiceUnavailable || a.Header.Get("Retry-After") != "2" || a.Header.Get("x-amz-retry-after") != "2000" {
-		t.Errorf("%d %v", a.StatusCode, a.Header)
+		t.Errorf("got %d %v; want status 503 with a retry after 2 s", a.StatusCode, a.Header)
 	}
 	// The Go SDK ignores the retry headers, and in the worst case its random backoff is zero.
 	unlucky := retry.NewStandard(func(o *retry.StandardOptions) {

@@ -146,7 +146,7 @@ func TestFolders(t *testing.T) {
 	}
 	names, notice, err := Buckets(dir)
 	if err != nil || !slices.Equal(names, []string{"meta", "photos"}) || !strings.HasSuffix(notice, ": Wrong_Name") {
-		t.Errorf("%q, %q, %v", names, notice, err)
+		t.Errorf("got %q, %q, %v; want meta and photos, and a notice about Wrong_Name", names, notice, err)
 	}
 	if names, _, err := Buckets(filepath.Join(dir, "none")); err != nil || len(names) > 0 {
 		t.Errorf("no folder: %q, %v", names, err)
@@ -160,7 +160,7 @@ func TestPlaceFindsTheDataDirectory(t *testing.T) {
 	for _, drives := range [][]string{{a, b}, {b, a}} {
 		l, err := Place(drives)
 		if err != nil || l.Store != a+"/.hangar" || !slices.Equal(l.Blocks, []string{b + "/.hangar-blocks"}) {
-			t.Fatalf("%+v, %v", l, err)
+			t.Fatalf("got %+v, %v; want the store on the first drive and blocks on the second", l, err)
 		}
 		if err := errors.Join(os.MkdirAll(l.Store, 0o700), os.MkdirAll(l.Blocks[0], 0o700)); err != nil {
 			t.Fatal(err)
@@ -176,7 +176,7 @@ func TestPlaceFindsTheDataDirectory(t *testing.T) {
 func TestDrives(t *testing.T) {
 	s, err := Read(strings.Fields("server /data{1...2} /more/"), nil)
 	if err != nil || !slices.Equal(s.Drives, []string{"/data1", "/data2", "/more"}) {
-		t.Errorf("%+v, %v", s, err)
+		t.Errorf("got %+v, %v; want /data1, /data2 and /more", s, err)
 	}
 }
 
