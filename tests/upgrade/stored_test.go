@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"hangar.example/hangar.git/internal/require"
 	"hangar.example/hangar.git/shared/domain/feature"
 	"hangar.example/hangar.git/tests/harness"
 )
@@ -97,21 +99,14 @@ const newest = int(feature.Newest)
 
 func (s *store) awaitLevel(ctx context.Context, want int) {
 	s.t.Helper()
-	for {
+	require.Eventually(s.t, fmt.Sprint("feature level ", want), func() error {
 		var status struct {
 			Level    int      `json:"featureLevel"`
 			Outdated []string `json:"outdated"`
 		}
 		s.call("GET", "GetClusterStatus", nil, &status)
-		if status.Level == want {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			s.t.Fatalf("the feature level is %d, want %d; to be upgraded: %v", status.Level, want, status.Outdated)
-		case <-time.After(50 * time.Millisecond): // polls another process
-		}
-	}
+		return require.That(status.Level == want, "got %d; outdated: %v", status.Level, status.Outdated)
+	}, require.During(ctx))
 }
 
 // goOn completes a multipart upload that the earlier release began.

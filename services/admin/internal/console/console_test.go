@@ -31,7 +31,7 @@ func TestSessions(t *testing.T) {
 	secretOf := func(s Session) string { return secrets[s.ID] }
 	text := Session{Kind: ByKey, ID: "GK.1", Expires: now.Add(time.Hour)}.Encode("s")
 	if s, ok := Open(text, now, secretOf); !ok || s.Kind != ByKey || s.ID != "GK.1" {
-		t.Errorf("%+v %t", s, ok)
+		t.Errorf("got %+v %t; want a session of key GK.1", s, ok)
 	}
 	for name, change := range map[string]func() (string, time.Time){
 		"ended":          func() (string, time.Time) { return text, now.Add(2 * time.Hour) },

@@ -291,7 +291,7 @@ func TestNamedKeysAndEncryptedTags(t *testing.T) {
 	for _, key := range []string{"inline", "history"} { // the plaintext tags of these objects get encrypted
 		info, err := w.Copy(t.Context(), CopyInput{Source: w.at(key), Target: w.at(key), Metadata: Metadata{KeyName: "payroll"}})
 		if err != nil || info.Metadata.KeyName != "payroll" || len(info.Tags) != 2 {
-			t.Fatalf("%+v, %v", info, err)
+			t.Fatalf("got %+v, %v; want the key name payroll and 2 tags", info, err)
 		}
 		to := Location{Bucket: object.NewBucketID(), Key: "copy"}
 		if _, err := w.Copy(t.Context(), CopyInput{Source: w.at(key), Target: to}); err != nil {
@@ -299,7 +299,7 @@ func TestNamedKeysAndEncryptedTags(t *testing.T) {
 		}
 		_, named := w.read(t, GetInput{Location: w.at(key)})
 		if _, copied := w.read(t, GetInput{Location: to}); named.Metadata.KeyName != "payroll" || copied.Metadata.KeyName != "" || copied.Tags[0].Key != oldMark {
-			t.Errorf("%+v\n%+v", named, copied)
+			t.Errorf("got %+v\n%+v; want the key name payroll, and a copy with tags but no key name", named, copied)
 		}
 	}
 	if _, err := w.Put(t.Context(), PutInput{Location: w.at("k"), Body: bodyOf(nil), Metadata: Metadata{KeyName: "other"}}); !errors.Is(err, sealkey.ErrUnknown) {

@@ -56,7 +56,7 @@ func (w *world) listing(t *testing.T, in ListVersionsInput) (all []string) {
 	for in.Bucket = w.bucket; ; {
 		page, err := w.ListVersions(t.Context(), in)
 		if err != nil || len(page.Versions)+len(page.Prefixes) > in.Limit {
-			t.Fatalf("%+v: %v", page, err)
+			t.Fatalf("got %+v: %v; want a page within the limit", page, err)
 		}
 		for _, v := range page.Versions {
 			name := v.Key + " " + v.VersionID
@@ -105,7 +105,7 @@ func TestVersions(t *testing.T) {
 	want(large+"2", "")
 	d, err := w.Delete(t.Context(), at(""), WriteConditions{})
 	if err != nil || !d.Marker || d.VersionID == "" {
-		t.Fatalf("%+v, %v", d, err)
+		t.Fatalf("got %+v, %v; want a delete marker with a version id", d, err)
 	}
 	want("no such key", "")
 	want("a delete marker", d.VersionID)
@@ -120,7 +120,7 @@ func TestVersions(t *testing.T) {
 	want("null", "null")
 	want("null", "")
 	if d, err := w.Delete(t.Context(), at(""), WriteConditions{}); err != nil || d != (Deleted{VersionID: "null", Marker: true}) {
-		t.Errorf("%+v, %v", d, err)
+		t.Errorf("got %+v, %v; want a null delete marker", d, err)
 	}
 	want("a delete marker", "null")
 	got := w.listing(t, ListVersionsInput{Limit: 1})
@@ -136,7 +136,7 @@ func TestVersions(t *testing.T) {
 	want(large+"2", "")
 	for _, done := range w.DeleteVersions(t.Context(), []Location{at(second), at(first), at("x")}, false) {
 		if bad := done.VersionID == "x"; (done.Err != nil) != bad {
-			t.Errorf("%+v", done)
+			t.Errorf("got %+v, want an error only for version x", done)
 		}
 	}
 	want("no such key", "")
@@ -220,7 +220,7 @@ func TestQuotaCountsVersions(t *testing.T) {
 		w.store(t, "k", "12345")
 	}
 	if used, err := w.Used(t.Context(), w.bucket); err != nil || used.Objects != 5 || used.Bytes != 25 {
-		t.Errorf("%+v, %v", used, err)
+		t.Errorf("got %+v, %v; want 5 objects and 25 bytes", used, err)
 	}
 }
 

@@ -245,7 +245,7 @@ func TestAComparisonKeepsTheCopyOfANewerVersion(t *testing.T) {
 	g.awaitIdle()
 	g.wantStored("outdated restored", 1)
 	if refused := g.status().Refused.First; len(refused) != 1 || refused[0].Key != "restored" {
-		t.Errorf("%+v", refused)
+		t.Errorf("got %+v, want only the key restored", refused)
 	}
 }
 
@@ -293,7 +293,7 @@ func TestRunningWriteIsQueuedForANewTarget(t *testing.T) {
 	g := newFixture(t)
 	g.put(g.store(&lateRemotes{Replicator: g.replicator()}), "abc")
 	if w := g.status().Waiting; w.Changes != 1 || w.Bytes != 3 {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want 1 change of 3 bytes", w)
 	}
 }
 
