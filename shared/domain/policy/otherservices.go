@@ -13,8 +13,8 @@ var (
 )
 
 // grantsNothing replaces a statement that concerns only other services, so that the remaining
-// statements keep their numbers.
-const grantsNothing = `{"Sid":"OtherService","Effect":"Allow","NotAction":"*","Resource":"*"}`
+// statements keep their numbers. A Deny cannot grant anything, and no bucket has this name.
+const grantsNothing = `{"Sid":"OtherService","Effect":"Deny","Action":"s3:GetObject","Resource":"arn:aws:s3:::-/-"}`
 
 // SessionOfMinIO is like OfMinIO for the policy of temporary credentials, and also accepts an Allow
 // for another service, which grants nothing.
