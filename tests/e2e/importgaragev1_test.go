@@ -34,6 +34,11 @@ func asGarage1(t *testing.T, admin string) string {
 
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", proxy)
+	mux.HandleFunc("DELETE /v1/key", func(w http.ResponseWriter, r *http.Request) { // Garage 2 has dropped this call
+		r.Method = http.MethodPost
+		r.URL.Path = "/v2/DeleteKey"
+		proxy.ServeHTTP(w, r)
+	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, `{"code":"InvalidRequest","message":"Bad request: Unknown API endpoint"}`, http.StatusBadRequest)
 	})
