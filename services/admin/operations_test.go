@@ -78,6 +78,7 @@ func TestEveryOperationAnswersAsDocumented(t *testing.T) {
 	walkBackupStatus(t, do)
 	walkBackupSchedule(do)
 	walkAccess(t, do)
+	walkPolicies(do)
 	walkPointInTime(t, s, do)
 	walkLogs(do)
 

@@ -12,13 +12,16 @@ import (
 )
 
 // walkPointInTime checks only the shape of the responses, with a gateway that returns empty pages.
-// tests/e2e rewinds and clones through a real gateway.
+// tests/e2e rewinds, clones and empties through a real gateway.
 func walkPointInTime(t *testing.T, s *site, do doing) {
 	secret := forward.NewSecret()
 	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := forward.ServeCall(r.Context(), r.URL.RawQuery, func(context.Context, m) (m, error) { return m{}, nil })
 		if err != nil {
 			t.Error(err)
+		}
+		if r.URL.Query().Has("versions") {
+			body = []byte("<ListVersionsResult/>")
 		}
 		w.Header().Set(forward.Header, secret.Receipt(r.Header.Get(forward.Header)))
 		w.Write(body)
@@ -36,4 +39,6 @@ func walkPointInTime(t *testing.T, s *site, do doing) {
 	do(200, "CloneBucket", "", m{"bucketId": id, "name": "cloned"})
 	do(200, "CloneBucket", "", m{"bucketId": id, "name": "cloned", "finish": true})
 	do(409, "CloneBucket", "", m{"bucketId": id, "name": "cloned"})
+	do(200, "EmptyBucket", "", m{"bucketId": id})
+	do(400, "EmptyBucket", "", m{"bucketId": id, "after": "malformed"})
 }

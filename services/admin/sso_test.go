@@ -170,6 +170,13 @@ func TestSSORefusals(t *testing.T) {
 	// Neither an older token nor the name of another person's record grants access.
 	v.expect(http.StatusForbidden, "A newer token", v.callback(claims{"policy": "readwrite", "iat": 1}, nil), "")
 	v.expect(http.StatusForbidden, "has no access", v.callback(claims{"sub": "2", "policy": "oidc:ann"}, nil), "")
+
+	// A sign-in without any access ends the earlier sessions.
+	v.expect(http.StatusSeeOther, "", v.callback(nil, nil), "")
+	earlier := *v
+	earlier.expect(http.StatusOK, "", v.second+"/console/me", "")
+	v.expect(http.StatusForbidden, "has no access", v.callback(claims{"policy": nil}, nil), "")
+	earlier.expect(http.StatusForbidden, "", v.second+"/console/me", "")
 }
 
 func TestSSORoles(t *testing.T) {
@@ -203,4 +210,13 @@ func TestSSORoles(t *testing.T) {
 	s.want(http.StatusOK, http.MethodPost, "/v2/UpdateKey?id="+record, claims{"disabled": true})
 	v.expect(http.StatusForbidden, "", v.first+"/console/me", "")
 	v.expect(http.StatusForbidden, "disabled the account of ann", v.callback(claims{"policy": "team"}, nil), "")
+}
+
+func walkPolicies(do doing) {
+	document := m{"Statement": []m{{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::homes/${jwt:sub}/*"}}}
+	do(200, "SetPolicy", "", m{"name": "home", "document": document})
+	do(400, "SetPolicy", "", m{"name": "home", "document": m{"Statement": "none"}})
+	do(200, "ListPolicies", "", nil)
+	do(200, "DeletePolicy", "?name=home", nil)
+	do(404, "DeletePolicy", "?name=home", nil)
 }

@@ -205,7 +205,7 @@ func TestConsoleSearchesAndEmptiesALargeBucket(t *testing.T) {
 	b.Shows("1000 B in 1,000 files")
 	b.holdRequest("continuation-token")
 	b.Press("Size of this folder")
-	b.Shows("so far")
+	b.Shows("1004 B in 1,000 files so far")
 	b.Press("Stop")
 	b.Shows("at least 1004 B in 1,000 files (partial)")
 	b.CheckPage("files-sorted")

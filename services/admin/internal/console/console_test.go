@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
 func TestFilesAreSmall(t *testing.T) {
@@ -52,7 +50,7 @@ func TestSessions(t *testing.T) {
 }
 
 func TestPresignedURLs(t *testing.T) {
-	key := aws.Credentials{AccessKeyID: "GK1", SecretAccessKey: "s"}
+	key := Credentials{AccessKeyID: "GK1", SecretAccessKey: "s"}
 	link, err := Presign(t.Context(), "http://s3.test:3900", "hangar", "http://console.test", key, S3Request{Method: "PUT", Bucket: "photos", Key: "a b/ü+%.txt", Query: map[string]string{"partNumber": "1"}}, time.Now())
 	if err != nil {
 		t.Fatal(err)

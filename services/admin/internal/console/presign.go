@@ -32,6 +32,9 @@ type S3Request struct {
 	Endpoint string `json:"endpoint,omitempty"`
 }
 
+// Credentials sign the S3 requests of a session.
+type Credentials = aws.Credentials
+
 // ChecksumHeader is the HTTP header that carries S3Request.CRC32.
 const ChecksumHeader = "X-Amz-Checksum-Crc32"
 
@@ -48,7 +51,7 @@ const OriginParam = "x-hangar-origin"
 
 // Presign returns a presigned URL for a request. origin is the origin of the page that will use the
 // URL, or empty.
-func Presign(ctx context.Context, endpoint, region, origin string, credentials aws.Credentials, a S3Request, now time.Time) (string, error) {
+func Presign(ctx context.Context, endpoint, region, origin string, credentials Credentials, a S3Request, now time.Time) (string, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return "", fault.New(fault.Invalid, "the S3 URL must begin with http:// or https://, and include a host")

@@ -51,7 +51,7 @@ func getApplyState(c call, in adminv2.ApplyStateRequest) (none adminv2.ApplyStat
 	for _, k := range s.View.Keys() {
 		out.Keys = append(out.Keys, adminv2.ApplyKey{
 			Info: wire.DescribeKey(s.View, k, c.s.ops.Now(), false), Secret: given.match("", k.ID, k.Secret), Applied: k.Applied,
-			Default: slices.Contains(s.DefaultKeys, k.ID), Owner: k.IsOwner(), Attached: k.Governed(),
+			Default: slices.Contains(s.DefaultKeys, k.ID), Owner: k.IsOwner(), Attached: k.Governed() || k.Person() != nil,
 		})
 	}
 	for _, b := range s.View.Buckets() {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/console"
@@ -91,7 +90,7 @@ func (s *Server) fileSession(c *fiber.Ctx) (console.Session, bool) {
 }
 
 // s3Request builds the signed request for the gateway.
-func (s *Server) s3Request(c *fiber.Ctx, credentials aws.Credentials, body *requestBody) (*http.Request, error) {
+func (s *Server) s3Request(c *fiber.Ctx, credentials console.Credentials, body *requestBody) (*http.Request, error) {
 	query, err := url.ParseQuery(c.Query("query"))
 	if err != nil {
 		return nil, invalid("the parameter query is not a query string")

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/gofiber/fiber/v2"
 
 	"hangar.example/hangar.git/services/admin/internal/console"
@@ -76,24 +75,24 @@ func (s *Server) namePerson(c *fiber.Ctx, actor *audit.Actor) {
 // credentialsOf returns the credentials for the S3 requests of a session with the signing key k. A
 // person gets the same temporary credentials as from AssumeRoleWithWebIdentity, which expire with
 // the session.
-func (s *Server) credentialsOf(session console.Session, k *catalog.Key) (aws.Credentials, error) {
+func (s *Server) credentialsOf(session console.Session, k *catalog.Key) (console.Credentials, error) {
 	if session.Person == "" {
-		return aws.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret}, nil
+		return console.Credentials{AccessKeyID: k.ID, SecretAccessKey: k.Secret}, nil
 	}
 	v := s.ops.View()
 	record := v.Key(session.Person)
 	if record.Person() == nil {
-		return aws.Credentials{}, sessionEnded
+		return console.Credentials{}, sessionEnded
 	}
 	if err := v.CheckSecret(k.Secret); err != nil {
-		return aws.Credentials{}, err
+		return console.Credentials{}, err
 	}
 
 	made, err := sts.Issue(sts.Grant{
 		Parent: k.ID, Generation: k.Generation(), Name: "console", Expires: earliest(session.Expires, k.Expiration, record.Expiration),
 		User: sts.User{Subject: record.Person().Subject, Person: record.Person().Name}, Record: access.RefTo(record),
 	}, k.Secret)
-	return aws.Credentials{AccessKeyID: made.KeyID, SecretAccessKey: made.Secret, SessionToken: made.Token, CanExpire: true, Expires: made.Expires}, err
+	return console.Credentials{AccessKeyID: made.KeyID, SecretAccessKey: made.Secret, SessionToken: made.Token, CanExpire: true, Expires: made.Expires}, err
 }
 
 // earliest returns the first of several expirations, of which nil means never.

@@ -165,7 +165,7 @@ func (s *Server) redeemCode(ctx context.Context, c *fiber.Ctx) (*openid.Identity
 
 // startPersonSession signs a user in with the default role, and adds that role to actor.
 func (s *Server) startPersonSession(ctx context.Context, c *fiber.Ctx, user *openid.Identity, actor *audit.Actor) error {
-	record, err := s.sso.Enroll(ctx, user)
+	record, err := s.sso.SignIn(ctx, user)
 	if err != nil {
 		return err
 	}

@@ -55,6 +55,19 @@ func (s *Service) Enroll(ctx context.Context, user *openid.Identity) (*catalog.K
 	return nil, fault.New(fault.Denied, "%s has no access to this store. Ask its operator for access, and pass on these details: %s", p.Name, reason)
 }
 
+// SignIn is Enroll for the console, whose tokens are new and have all claims. If they grant nothing,
+// the person also loses the roles from earlier sign-ins.
+func (s *Service) SignIn(ctx context.Context, user *openid.Identity) (*catalog.Key, error) {
+	record, err := s.Enroll(ctx, user)
+	v := s.IAM.View()
+	if fault.Is(err, fault.Denied) && v.Key(user.KeyID()) != nil {
+		if _, err := s.IAM.SetPerson(ctx, v, user.KeyID(), s.describe(v, user)); err != nil {
+			return nil, err
+		}
+	}
+	return record, err
+}
+
 // describe keeps the parts of a token that matter for access.
 func (s *Service) describe(v *control.View, user *openid.Identity) catalog.Person {
 	p := catalog.Person{Issuer: user.Issuer, Subject: user.Subject, Name: user.Name(), Issued: user.Issued.UTC(), Claims: map[string][]string{}}
