@@ -1,5 +1,5 @@
 # One image for all services of the cluster. The context is the root of the repository.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27.3
 ARG BASE_IMAGE=scratch
 
 FROM ${GO_IMAGE} AS build
@@ -11,7 +11,10 @@ RUN go mod edit -replace hangar.example/hangar.git/client=./client && go mod dow
 COPY internal internal
 COPY shared shared
 COPY services services
-RUN mkdir -p /out/data && CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /out/bin/ \
+# Without VERSION, the version is that of deploy/packages/describe.sh for a tree without git.
+ARG VERSION
+RUN VERSION=${VERSION:-$(sed -n 's/^const Release = "\(.*\)"$/\1-dev/p' shared/runtime/lifecycle/version.go)}; \
+    mkdir -p /out/data && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/bin/ \
     ./services/standalone/cmd/hangar ./services/gateway/cmd/gateway ./services/meta/cmd/meta \
     ./services/blocks/cmd/blocks ./services/admin/cmd/admin
 

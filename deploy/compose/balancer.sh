@@ -23,7 +23,8 @@ if ! haproxy=$(command -v haproxy); then
 	haproxy=$work/usr/sbin/haproxy
 fi
 
-tools=("$(type -P bash)" "$(type -P sleep)") # for haproxy.sh
+tools=() # for haproxy.sh and move-data.sh
+for tool in bash sleep chown cp mv rm sync; do tools+=("$(type -P $tool)"); done
 libs=$(LD_LIBRARY_PATH=$(find "$work" -name '*.so*' -printf '%h\n' | sort -u | paste -sd:) ldd "$haproxy" "${tools[@]}")
 if grep 'not found' <<<"$libs" >&2; then fail 'HAProxy needs these libraries'; fi
 sed -nE 's|^[^/]*(/.*) \(0x.*|\1|p' <<<"$libs" | sort -u | while read -r lib; do

@@ -3,7 +3,7 @@
 #
 #   cluster.sh start|restore-control|stop|delete
 #
-# It adds the two things that docker compose up cannot do: rolling updates and layout changes.
+# It adds the steps that docker compose up cannot do: rolling updates, layout changes and moving data.
 # The output of Compose is shown only if a step fails, or with VERBOSE=yes.
 #
 # shellcheck disable=SC2046,SC2086 # lists of services and container ids are split on purpose
@@ -17,6 +17,8 @@ cd "$(dirname "$0")"
 . ./env.sh
 # shellcheck source=/dev/null
 . ./project.sh
+# shellcheck source=/dev/null
+. ./disks.sh
 
 # Pruning deletes keys and buckets, so it is never taken from .env.
 prune=
@@ -134,6 +136,11 @@ fingerprint() {
 	done | cksum | cut -d ' ' -f 1
 }
 
+public_balancer_image() { sed -n 's/.*HANGAR_BALANCER_IMAGE:-\([^}]*\)}.*/\1/p' compose.yaml; }
+
+# checksum PATH... sums up the content of files and directories.
+checksum() { find -L "$@" -type f | LC_ALL=C sort | tr '\n' '\0' | xargs -0 cat | cksum | cut -d ' ' -f 1; }
+
 # Release 1.0 accepted balancer images without bash, such as haproxy:alpine.
 check_balancer_image() {
 	local name status=0
@@ -150,7 +157,7 @@ build_images() {
 	check_balancer_image
 	if [ "${PREBUILT:-}" != yes ]; then
 		say "Building the image (the first time takes a few minutes)"
-		quietly "${compose[@]}" build secrets
+		BUILD_VERSION=$(../packages/describe.sh) quietly "${compose[@]}" build secrets
 		return
 	fi
 	say "Building the images"
@@ -159,7 +166,7 @@ build_images() {
 		--build-arg "BASE_IMAGE=$(setting HANGAR_BASE_IMAGE scratch)" "$bin/images"
 
 	local public local=hangar-balancer:local
-	public=$(sed -n 's/.*HANGAR_BALANCER_IMAGE:-\([^}]*\)}.*/\1/p' compose.yaml)
+	public=$(public_balancer_image)
 	case $(setting HANGAR_BALANCER_IMAGE) in
 	"$local") ;;
 	'')
@@ -168,7 +175,7 @@ build_images() {
 		;;
 	*) return ;;
 	esac
-	if [[ -x /usr/sbin/haproxy || ! -x $bin/balancer/root/usr/sbin/haproxy ]]; then ./balancer.sh "$bin/balancer/root"; fi
+	if [[ -x /usr/sbin/haproxy || ! -x $bin/balancer/root/bin/sync ]]; then ./balancer.sh "$bin/balancer/root"; fi
 	printf 'FROM scratch\nCOPY root /\n' >"$bin/balancer/Dockerfile"
 	quietly docker build --tag $local "$bin/balancer"
 	store HANGAR_BALANCER_IMAGE $local
@@ -242,17 +249,23 @@ prepare() {
 	choose_subnet
 
 	# These become labels, so that Compose replaces a container whose files have changed.
-	store HANGAR_BALANCER_FILES "$(cat haproxy.cfg haproxy.sh | cksum | cut -d ' ' -f 1)"
-	store HANGAR_GATEWAY_FILES "$(fingerprint gateway)"
+	store HANGAR_BALANCER_FILES "$(checksum haproxy.cfg haproxy.sh)"
+	store HANGAR_COLLECTOR_FILES "$(checksum ../observability/otel-collector.yaml)"
+	store HANGAR_JAEGER_FILES "$(checksum ../observability/jaeger.yaml)"
+	store HANGAR_PROMETHEUS_FILES "$(checksum ../observability/*.yml)"
+	store HANGAR_GRAFANA_FILES "$(checksum ../observability/{grafana,dashboards})"
+	store HANGAR_GATEWAY_FILES "$(fingerprint gateway)-$(checksum nsswitch.conf)"
 	store HANGAR_ADMIN_FILES "$(fingerprint admin)"
 	store HANGAR_BACKUP_FILES "$(fingerprint backup)"
 	build_images
+	storage="$(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)")"
+	place_new_nodes
+
 	say "Preparing certificates and passwords in ${secrets#"$caller"/}"
 	mkdir -p "$secrets/shared"
 	# settings.sh has checked the volumes, so this only records the project.
 	HANGAR_START_EMPTY=yes quietly "${compose[@]}" run --rm -T check-volumes
 	quietly "${compose[@]}" run --rm -T --no-deps secrets
-	storage="$(nodes meta 1 "$(wanted meta)") $(nodes blocks 1 "$(wanted blocks)")"
 }
 
 # failed CONTAINER succeeds if Docker's last result and a new check agree that it does not serve.
@@ -277,8 +290,8 @@ serving() {
 	local id
 	for id in $(containers gateway); do
 		[ "$(inspect "$id" .State.Status)" = running ] || continue
-		! hangar layout show --json 2>/dev/null </dev/null | tr -d ' \n' | grep -q '^{"version":0,'
-		return
+		if hangar layout show --json 2>/dev/null </dev/null | tr -d ' \n' | grep -q '^{"version":0,'; then return 1; fi
+		return 0
 	done
 	return 1
 }
@@ -288,14 +301,18 @@ fully_replicated() {
 	hangar health --json 2>/dev/null </dev/null | tr -d ' \n' | grep -q '"partitions":\([0-9]*\),.*"partitionsAllOk":\1,'
 }
 
+# require_replicas NAME fails unless the named nodes may stop.
+require_replicas() {
+	if await fully_replicated; then return; fi
+	hangar health >&2 || true
+	fail "A replica is unavailable, and stopping $1 could interrupt requests. Bring it back, and run make up again."
+}
+
 # replace SERVICE... replaces the outdated ones of these services at the same time.
 replace() {
 	[ -n "$(outdated "$@")" ] || return 0
 	say "Replacing $*"
-	if [[ $1 == meta-* || $1 == blocks-* ]] && ! await fully_replicated; then
-		hangar health >&2 || true
-		fail "A replica is unavailable, and stopping $* could interrupt requests. Bring it back, and run make up again."
-	fi
+	if [[ $1 == meta-* || $1 == blocks-* ]]; then require_replicas "$*"; fi
 	up "$@"
 	await_healthy $(containers "$@")
 }
@@ -390,6 +407,7 @@ start() {
 		exit 1
 	fi
 	resize
+	move_nodes
 	start_others
 	: "${greeting:=The cluster is ready. Its endpoints and first key are in ${secrets#"$caller"/}/credentials.json.}"
 	sed '/^Some nodes have no role/,$d' <<<"$greeting" # that advice is from before the resize
@@ -435,8 +453,9 @@ delete)
 	say "Deleting the containers with their data and secrets"
 	stop
 	[ -z "$project" ] || remove_volumes
+	clear_directories
 	# secrets/shared stays: its keys may still be needed to restore a backup.
-	rm -rf .env generated.yaml generated-v1.yaml zones.yaml ../observability/added-nodes.yml \
+	rm -rf .env generated{,-v1}.yaml zones.yaml ../observability/added-nodes.yml \
 		"$secrets"/{ca.crt,ca.key,credentials.json,project,nats,gateway,balancer,admin,meta,blocks}
 	;;
 *)

@@ -34,6 +34,11 @@ x-environment: &environment
   HANGAR_NATS_PASSWORD_FILE: /etc/hangar/nats.password
   HANGAR_LOG_FORMAT: "${HANGAR_LOG_FORMAT:-json}"
 
+# Only gateways begin traces, and only while the collector runs. So the other services may always name it.
+x-traced: &traced
+  <<: *environment
+  OTEL_EXPORTER_OTLP_ENDPOINT: "${OTEL_EXPORTER_OTLP_ENDPOINT:-http://otel-collector:4318}"
+
 x-nats: &nats
   <<: *hangar
   extends: {file: settings.yaml, service: nats}
@@ -65,7 +70,7 @@ x-meta: &meta
     nats-3: {condition: service_healthy}
 
 x-meta-environment: &meta-environment
-  <<: *environment
+  <<: *traced
   HANGAR_DATA_DIR: /data
   HANGAR_NATS_USER: meta
   HANGAR_NATS_INBOX: _INBOX_meta
@@ -78,7 +83,7 @@ x-blocks: &blocks
   depends_on: *brokers
 
 x-blocks-environment: &blocks-environment
-  <<: *environment
+  <<: *traced
   HANGAR_DATA_DIR: /data
   HANGAR_NATS_USER: blocks
   HANGAR_NATS_INBOX: _INBOX_blocks
@@ -94,7 +99,7 @@ x-admin: &admin
   depends_on: *brokers
 
 x-admin-environment: &admin-environment
-  <<: *environment
+  <<: *traced
   HANGAR_NATS_USER: admin
   HANGAR_NATS_INBOX: _INBOX_admin
   HANGAR_NATS_CONTROL_USER: control
@@ -103,7 +108,7 @@ x-admin-environment: &admin-environment
   HANGAR_ADMIN_TOKEN_FILE: /etc/hangar/admin.token
   HANGAR_ADMIN_TLS_CERT: /etc/hangar/tls.crt
   HANGAR_ADMIN_TLS_KEY: /etc/hangar/tls.key
-  HANGAR_CONSOLE_S3_URL: "${HANGAR_CONSOLE_S3_URL:-https://127.0.0.1:3900}" # for share links
+  HANGAR_CONSOLE_S3_URL: "${HANGAR_CONSOLE_S3_URL:-https://127.0.0.1:${HANGAR_S3_PORT:-3900}}" # for share links
   HANGAR_CONTROL_REPLICAS: "3"
   HANGAR_REPLICATION_FACTOR: "${HANGAR_REPLICATION_FACTOR:-3}"
   HANGAR_DATA_DIR: /data
@@ -116,7 +121,6 @@ x-watcher: &watcher
   security_opt: ["no-new-privileges:true"]
   restart: unless-stopped
   networks: [inside, outside]
-  labels: *labels
   logging: *logging
 
 services:
@@ -139,14 +143,17 @@ services:
       context: ../..
       dockerfile: deploy/compose/Dockerfile
       args:
-        GO_IMAGE: "${HANGAR_GO_IMAGE:-golang:1.26}"
+        GO_IMAGE: "${HANGAR_GO_IMAGE:-golang:1.27.3}"
         BASE_IMAGE: "${HANGAR_BASE_IMAGE:-scratch}"
         UID: "${HANGAR_UID:-65532}"
         GOPROXY:
+        VERSION: "${BUILD_VERSION:-}"
     entrypoint: [/hangar, init, secrets, --data, /secrets, --owner, "${HANGAR_UID:-65532}",
       --host, "${HANGAR_HOSTS:-localhost}", --region, "${HANGAR_REGION:-hangar}",
-      --s3, "https://127.0.0.1:${HANGAR_S3_PORT:-3900}", --k2v, "https://127.0.0.1:${HANGAR_K2V_PORT:-3904}",
-      --admin, "https://127.0.0.1:${HANGAR_ADMIN_PORT:-3903}"]
+      --host, "${HANGAR_S3_BIND:-localhost},${HANGAR_ADMIN_BIND:-localhost}",
+      --s3, "https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_S3_PORT:-3900}",
+      --k2v, "https://${HANGAR_S3_BIND:-127.0.0.1}:${HANGAR_K2V_PORT:-3904}",
+      --admin, "https://${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN_PORT:-3903}"]
 
   # Creates the first layout and access key, and exits when S3 responds.
   layout:
@@ -165,6 +172,7 @@ services:
   hangar:
     <<: *operator
     profiles: [cli]
+    environment: {HANGAR_HOST_DATA_DIR: "${HANGAR_SECRETS:-secrets}", PWD: "${PWD:-.}"}
     entrypoint: [/hangar, --data, /secrets, --endpoint, "https://admin-1:3903"]
     networks: [inside, outside]
 
@@ -172,62 +180,62 @@ services:
     <<: *nats
     hostname: nats-1
     environment: {<<: *nats-environment, HANGAR_NATS_NAME: nats-1}
-    volumes: ["nats-1:/data", "${HANGAR_SECRETS:-./secrets}/nats:/etc/hangar:ro"]
+    volumes: ["${DATA_NATS_1:-nats-1}:/data", "${HANGAR_SECRETS:-./secrets}/nats:/etc/hangar:ro"]
   nats-2:
     <<: *nats
     hostname: nats-2
     environment: {<<: *nats-environment, HANGAR_NATS_NAME: nats-2}
-    volumes: ["nats-2:/data", "${HANGAR_SECRETS:-./secrets}/nats:/etc/hangar:ro"]
+    volumes: ["${DATA_NATS_2:-nats-2}:/data", "${HANGAR_SECRETS:-./secrets}/nats:/etc/hangar:ro"]
   nats-3:
     <<: *nats
     hostname: nats-3
     environment: {<<: *nats-environment, HANGAR_NATS_NAME: nats-3}
-    volumes: ["nats-3:/data", "${HANGAR_SECRETS:-./secrets}/nats:/etc/hangar:ro"]
+    volumes: ["${DATA_NATS_3:-nats-3}:/data", "${HANGAR_SECRETS:-./secrets}/nats:/etc/hangar:ro"]
 
   meta-1:
     <<: *meta
     hostname: meta-1
     environment: {<<: *meta-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
-    volumes: ["meta-1:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
+    volumes: ["${DATA_META_1:-meta-1}:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
   meta-2:
     <<: *meta
     hostname: meta-2
     environment: {<<: *meta-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
-    volumes: ["meta-2:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
+    volumes: ["${DATA_META_2:-meta-2}:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
   meta-3:
     <<: *meta
     hostname: meta-3
     environment: {<<: *meta-environment, HANGAR_ZONE: zone-3, HANGAR_NATS_URL: "nats://nats-3:4222,nats://nats-1:4222,nats://nats-2:4222"}
-    volumes: ["meta-3:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
+    volumes: ["${DATA_META_3:-meta-3}:/data", "${HANGAR_SECRETS:-./secrets}/meta:/etc/hangar:ro"]
 
   blocks-1:
     <<: *blocks
     hostname: blocks-1
     environment: {<<: *blocks-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
-    volumes: ["blocks-1:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
+    volumes: ["${DATA_BLOCKS_1:-blocks-1}:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
   blocks-2:
     <<: *blocks
     hostname: blocks-2
     environment: {<<: *blocks-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
-    volumes: ["blocks-2:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
+    volumes: ["${DATA_BLOCKS_2:-blocks-2}:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
   blocks-3:
     <<: *blocks
     hostname: blocks-3
     environment: {<<: *blocks-environment, HANGAR_ZONE: zone-3, HANGAR_NATS_URL: "nats://nats-3:4222,nats://nats-1:4222,nats://nats-2:4222"}
-    volumes: ["blocks-3:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
+    volumes: ["${DATA_BLOCKS_3:-blocks-3}:/data", "${HANGAR_SECRETS:-./secrets}/blocks:/etc/hangar:ro"]
 
   admin-1:
     <<: *admin
     hostname: admin-1
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-1, HANGAR_NATS_URL: "nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222"}
     volumes: ["admin-1:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", &shared "${HANGAR_SECRETS:-./secrets}/shared:/secrets/shared:ro"]
-    ports: ["127.0.0.1:${HANGAR_ADMIN_PORT:-3903}:3903"]
+    ports: ["${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN_PORT:-3903}:3903"]
   admin-2:
     <<: *admin
     hostname: admin-2
     environment: {<<: *admin-environment, HANGAR_ZONE: zone-2, HANGAR_NATS_URL: "nats://nats-2:4222,nats://nats-3:4222,nats://nats-1:4222"}
     volumes: ["admin-2:/data", "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro", *shared]
-    ports: ["127.0.0.1:${HANGAR_ADMIN2_PORT:-3913}:3903"]
+    ports: ["${HANGAR_ADMIN_BIND:-127.0.0.1}:${HANGAR_ADMIN2_PORT:-3913}:3903"]
 
   # Idle without HANGAR_BACKUP_TO: see docs/operations/scheduled-backups.md. Its dependency makes
   # `docker compose up -d` wait until the cluster serves.
@@ -263,6 +271,8 @@ services:
       HANGAR_PROXY_TLS_HEADER: "${HANGAR_PROXY_TLS_HEADER:-X-Forwarded-TLS-Version}"
       HANGAR_S3_DRAIN: "${HANGAR_S3_DRAIN:-4s}"
       HANGAR_SPOOL_DIR: /data
+      # An address, because Docker would look up the name of an absent collector in the public DNS.
+      OTEL_OPTIONAL_COLLECTOR: "${HANGAR_PROXY_NETWORK:-10.239.39}.3:4318"
       HANGAR_COMPOSE_SERVICE: gateway # replicas cannot have a hostname each; needs nsswitch.conf
     volumes: ["${HANGAR_SECRETS:-./secrets}/gateway:/etc/hangar:ro", *shared, /data, "./nsswitch.conf:/etc/nsswitch.conf:ro"]
     networks: {inside: {}, outside: {}, proxy: {aliases: [proxied-gateway]}}
@@ -277,7 +287,7 @@ services:
     image: *haproxy
     entrypoint: [bash, /etc/haproxy/haproxy.sh, run]
     depends_on: *secrets
-    labels: {<<: *labels, hangar.files: "${HANGAR_BALANCER_FILES:-2141400761}"} # cat haproxy.cfg haproxy.sh | cksum
+    labels: {<<: *labels, hangar.files: "${HANGAR_BALANCER_FILES:-293758203}"} # cat haproxy.cfg haproxy.sh | cksum
     stop_signal: SIGUSR1 # lets running requests finish
     networks: {inside: {}, outside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.2"}}
     # Keep volumes and ports sorted by target. Compose 1 sorts them once there is a second file, and
@@ -307,12 +317,12 @@ services:
     volumes:
       - "admin-1:/copies/admin-1:ro"
       - "admin-2:/copies/admin-2:ro"
-      - "meta-1:/copies/meta-1:ro"
-      - "meta-2:/copies/meta-2:ro"
-      - "meta-3:/copies/meta-3:ro"
-      - "blocks-1:/copies/blocks-1:ro"
-      - "blocks-2:/copies/blocks-2:ro"
-      - "blocks-3:/copies/blocks-3:ro"
+      - "${DATA_META_1:-meta-1}:/copies/meta-1:ro"
+      - "${DATA_META_2:-meta-2}:/copies/meta-2:ro"
+      - "${DATA_META_3:-meta-3}:/copies/meta-3:ro"
+      - "${DATA_BLOCKS_1:-blocks-1}:/copies/blocks-1:ro"
+      - "${DATA_BLOCKS_2:-blocks-2}:/copies/blocks-2:ro"
+      - "${DATA_BLOCKS_3:-blocks-3}:/copies/blocks-3:ro"
       - "${HANGAR_SECRETS:-./secrets}/admin:/etc/hangar:ro"
     depends_on: *brokers
 
@@ -320,12 +330,14 @@ services:
   # deploy/observability. `make observe-test` tries them.
   otel-collector:
     <<: *watcher
+    labels: {<<: *labels, hangar.files: "${HANGAR_COLLECTOR_FILES:-}"}
     image: otel/opentelemetry-collector-contrib:0.165.0
     command: ["--config=/etc/otel/config.yaml"]
-    networks: [inside]
+    networks: {inside: {}, proxy: {ipv4_address: "${HANGAR_PROXY_NETWORK:-10.239.39}.3"}}
     volumes: ["../observability/otel-collector.yaml:/etc/otel/config.yaml:ro"]
   jaeger:
     <<: *watcher
+    labels: {<<: *labels, hangar.files: "${HANGAR_JAEGER_FILES:-}"}
     image: jaegertracing/jaeger:2.12.0
     command: ["--config=/etc/jaeger/config.yaml"]
     environment: {OTEL_TRACES_SAMPLER: always_off} # of itself
@@ -333,12 +345,14 @@ services:
     volumes: ["../observability/jaeger.yaml:/etc/jaeger/config.yaml:ro"]
   prometheus:
     <<: *watcher
+    labels: {<<: *labels, hangar.files: "${HANGAR_PROMETHEUS_FILES:-}"}
     image: prom/prometheus:v3.16.0
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --enable-feature=exemplar-storage]
     ports: ["127.0.0.1:${HANGAR_PROMETHEUS_PORT:-9090}:9090"]
     volumes: ["../observability:/etc/prometheus:ro", "prometheus:/prometheus"]
   grafana:
     <<: *watcher
+    labels: {<<: *labels, hangar.files: "${HANGAR_GRAFANA_FILES:-}"}
     image: grafana/grafana:12.0.2
     read_only: false # this one alone was never tried
     ports: ["127.0.0.1:${HANGAR_GRAFANA_PORT:-3000}:3000"]

@@ -10,7 +10,7 @@ warn() { printf 'Warning: %s\n' "$*" >&2; }
 
 # stored NAME prints a value from .env.
 stored() {
-	[ -f .env ] || return 0
+	[[ -f .env && $(<.env) == *"$1"* ]] || return 0
 	tr -d '\r' <.env | sed -nE "s/^ *(export +)?$1 *= *//p" | tail -n 1 |
 		sed -E -e "s/^'([^']*)'.*/\1/" -e t -e 's/^"([^"]*)".*/\1/' -e t -e 's/ +(#.*)?$//'
 }

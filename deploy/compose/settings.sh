@@ -17,6 +17,7 @@ known=$({
 	grep -ohE '\$\{(HANGAR|BACKUP)_[A-Z0-9_]+' compose*.y*ml | cut -c 3-
 	printf '%s\n' HANGAR_S3_HOST HANGAR_ZONES HANGAR_META_NODES HANGAR_BLOCK_NODES HANGAR_APPLY_FILE HANGAR_VOLUME_PREFIX \
 		DERIVED_S3_URL COMPOSE_PROJECT_NAME COMPOSE_PROFILES
+	{ stored_names && compgen -e; } | sed -n '/^HANGAR_ZONE_[1-9][0-9]*_DIR$/p'
 } | sort -u)
 
 # An ignored setting is dangerous: with a misspelt root key, objects are stored in plaintext. But
@@ -73,6 +74,14 @@ check_zones() {
 	refuse "There are $(defined "$1") zones. To move their data to the first $count and remove the others, run: make up ZONES=$count DECOMMISSION=yes"
 }
 
+# s3_host prints the host name for share links.
+s3_host() {
+	local host
+	host=$(setting HANGAR_S3_BIND)
+	[[ $host != 0.0.0.0 && $host != '[::]' ]] || host=''
+	setting HANGAR_S3_HOST "${host:-127.0.0.1}"
+}
+
 translate_options() {
 	local host url others
 	[ -z "${SCALE:-}" ] || HANGAR_GATEWAYS=$SCALE
@@ -87,7 +96,7 @@ translate_options() {
 	# The console's URL follows the host and the port, unless the operator has set another one.
 	url=$(setting HANGAR_CONSOLE_S3_URL)
 	if [[ -z $url || $url == "$(stored DERIVED_S3_URL)" ]]; then
-		DERIVED_S3_URL=https://$(setting HANGAR_S3_HOST 127.0.0.1):$(setting HANGAR_S3_PORT 3900)
+		DERIVED_S3_URL=https://$(s3_host):$(setting HANGAR_S3_PORT 3900)
 		HANGAR_CONSOLE_S3_URL=$DERIVED_S3_URL
 	fi
 	others=$(setting COMPOSE_PROFILES | sed -E 's/(^|,)observability//; s/^,//')
@@ -110,6 +119,10 @@ check_values() {
 		[[ $(wanted $name) =~ ^([3-9]|[1-9][0-9])$ ]] || refuse 'META, BLOCKS and ZONES must be between 3 and 99, because all data has three replicas.'
 	done
 	for name in $known; do
+		if [[ $name == HANGAR_ZONE_*_DIR ]]; then
+			value=$(setting "$name")
+			[[ -z $value || $value == /?* && $value != *:* && -d $value ]] || refuse "$name=$value must be the absolute path of an existing directory, without a colon."
+		fi
 		value=${!name:-}
 		if names_file "$name" && [[ $value != /* && -f $caller/$value ]]; then printf -v "$name" %s "$caller/$value"; fi
 	done
