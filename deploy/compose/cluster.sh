@@ -386,7 +386,9 @@ resize() {
 # start_others starts the services that no request depends on, including those of the override file.
 start_others() {
 	# Compose 1 would replace every container that depends on a missing or outdated one-shot container.
-	quietly "${compose[@]}" up --no-start --no-deps check-volumes secrets layout
+	# In a single command, it would wait forever for check-volumes to complete.
+	quietly "${compose[@]}" up --no-start --no-deps check-volumes
+	quietly "${compose[@]}" up --no-start --no-deps secrets layout
 	up $(default_services | grep -Evx '(nats|admin|meta|blocks)-[0-9]+|gateway|balancer|check-volumes|secrets|layout')
 	if observed; then up $observers; else remove $(containers $observers); fi
 }
