@@ -103,9 +103,12 @@ export function grown(values, stepSeconds, words) {
   return `${more === 0 ? 'unchanged' : `${words(Math.abs(more))} ${more > 0 ? 'more' : 'less'}`} in the last ${period}`;
 }
 
+// upToNow replaces the newest sample, which may be minutes old, with the current figure.
+const upToNow = (values, current) => [...values.slice(0, -1), current ?? values.at(-1)];
+
 function tiles(s, h) {
-  return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(h.objects, h.stepSeconds, count), h && spark(h.objects)),
-    tile('Stored', bytes(s.totalObjectBytes), h && grown(h.storedBytes, h.stepSeconds, bytes), h && spark(h.storedBytes)),
+  return el('div', { class: 'grid' }, tile('Objects', count(s.totalObjectCount), h && grown(upToNow(h.objects, s.totalObjectCount), h.stepSeconds, count), h && spark(h.objects)),
+    tile('Stored', bytes(s.totalObjectBytes), h && grown(upToNow(h.storedBytes, s.totalObjectBytes), h.stepSeconds, bytes), h && spark(h.storedBytes)),
     tile('Free', bytes(s.dataAvail), 'for objects, after replication'),
     may('ListBuckets') && el('a', { class: 'card', href: link('buckets') }, el('span', { class: 'label' }, 'Buckets'), el('span', { class: 'figure' }, count(s.bucketCount)), el('span', { class: 'small link' }, 'Show all')));
 }
